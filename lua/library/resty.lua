@@ -47,7 +47,7 @@ local zk = {}
 --- connection, so nginx also starts while ZooKeeper is down.
 ---
 --- Raises an error if an option is invalid, or if `cache` or `member` is given and the shared dictionary does not
---- exist. An invalid name or instance field in `member` is only logged, when the worker tries to register it.
+--- exist. An invalid name in `member` is only logged, when the worker tries to register it.
 ---
 --- #### How the workers share the cache
 ---

@@ -43,13 +43,16 @@ local zk = {}
 ---
 --- ### Invalid arguments
 ---
---- A programming error raises a Lua error at the caller's line. Examples are a wrong type, a malformed path, an unknown
---- option, and a wait in a place where the Lua host cannot wait.
+--- A programming error raises a Lua error at the caller's line. Examples are a wrong type, a malformed path, and a wait
+--- in a place where the Lua host cannot wait.
+---
+--- An option that is unknown, misplaced, or has no effect beside another one raises before anything is changed. The
+--- exceptions are defaults from the environment or rc.lua, and options that this reference calls ignored.
 ---
 --- A request on a closed client raises an error in the *task* that closed the client. Other tasks get CLOSED.
 ---
---- A surplus argument logs a warning, once for each line of your program, unless it may be an extra result of another
---- call, such as a stat. So does an option that has no effect beside another one.
+--- A surplus argument raises only if it is plainly a table of options, such as `{ timeout = 5 }`. Any other logs a
+--- warning, once for each line of your program, unless it may be an extra result of another call, such as a stat.
 ---
 --- ### Functions that run a callback
 ---
@@ -392,7 +395,7 @@ local zk = {}
 ---
 --- These limits apply to all clients of a program together:
 ---
---- * At most 1,000 different warnings are logged about ignored arguments, semaphore sizes and similar mistakes.
+--- * At most 1,000 different warnings are logged about surplus arguments, semaphore sizes and similar mistakes.
 --- * At most 10 warnings per minute are logged about what callbacks return, and a function's warning is not repeated in
 ---   that minute. A later message gives the number of suppressed warnings.
 ---
@@ -3966,7 +3969,7 @@ function Semaphore:contenders(options) end
 --- does a path that is listed twice, or a lock of another client or view.
 ---
 --- The option `container` applies to the locks that are given as paths. `grace` defaults to the longest `grace` of the
---- parts. Any other option logs a warning: to set it, pass lock objects instead of paths.
+--- parts. To set any other option, pass lock objects instead of paths.
 ---@param locks (zklua.Lock|zklua.Semaphore|string)[]  locks, semaphores or paths
 ---@param options { container: boolean|nil, grace: zklua.Grace|nil }|nil  see "Parts of a multilock"
 ---@return zklua.Multilock multilock  the combined lock, not yet acquired
@@ -4024,7 +4027,7 @@ function Multilock:try(options) end
 --- Options of `c:election`.
 ---@class zklua.ElectionOptions: zklua.ContainerOptions
 ---@field id string|nil  identifies this candidate to other clients. Default: the client's `id`.
----@field data string|nil  another name for `id`. If both are given, `data` is used
+---@field data string|nil  another name for `id`. If both are given, `id` is ignored
 --- 0 to 999. The candidate with the lowest value is the next leader. See "Priorities" under `c:election`. Default: 100.
 ---@field priority integer|nil
 --- seconds that a leader gets to step down before the session's *lease* ends. Without it, `campaign` uses the client's
@@ -4974,8 +4977,8 @@ function Item:with(...) end
 ---
 --- #### Workers without item leases
 ---
---- With `lease = false`, the options `tries`, `backoff`, `isolate` and `grace` raise an error, and `pause` is ignored
---- with a warning. These rules apply:
+--- With `lease = false`, the options `tries`, `backoff`, `isolate` and `grace` raise an error, and `pause` is ignored.
+--- These rules apply:
 ---
 --- * An item whose attempt fails or is cancelled becomes a dead letter at once.
 --- * An item that is too large for a dead letter is requeued instead, with a delay of an hour if the dialect has

@@ -32,18 +32,6 @@ local KINDS = {
   end },
 }
 
---- Whether `check.value` accepts a value.
----@param value any
----@param kind string
----@return boolean
-function check.accepts(value, kind)
-  local known = KINDS[kind]
-  if known then
-    return known[2](value)
-  end
-  return kind:find(type(value), 1, true) ~= nil
-end
-
 --- Raises for a value that is not of this kind: one of the above, or "string", "string|table" ...
 function check.value(value, kind, name)
   if type(value) == kind then
@@ -60,42 +48,34 @@ function check.value(value, kind, name)
   end
 end
 
---- Returns the index of the first nil in a list, if an item follows it.
----@param list table
----@return integer|nil
-function check.find_hole(list)
+--- Raises unless `list` is a table without a hole.
+---@param list any
+---@param name string
+function check.list(list, name)
+  check.value(list, "table", name)
   local after = 1
   for i in ipairs(list) do
     after = i + 1
   end
   for key in next, list do
     if type(key) == "number" and key > after and key % 1 == 0 then
-      return after
+      wrong(("%s[%d] is nil, but more items follow: remove the hole from the list"):format(name, after))
     end
   end
 end
 
---- Raises unless `list` is a table without a hole within its length.
----@param list any
+--- Raises for a hole, and for a named key in a list, as in `zk.run{ "ls", timeout = 5 }`.
+---@param list any  only a table without a metatable is checked
 ---@param name string
----@param is_strict boolean|nil  also reject items beyond the length
-function check.list(list, name, is_strict)
-  check.value(list, "table", name)
-  local hole = check.find_hole(list)
-  if hole and (is_strict or hole <= math.max(1, #list)) then
-    wrong(("%s[%d] is nil, but more items follow: remove the hole from the list"):format(name, hole))
-  end
-end
-
---- Raises for a hole, and for options that were written inside a list, as in `zk.run{ "ls", timeout = 5 }`.
----@param list any
----@param name string
-function check.only_items(list, name)
+---@param advice string|nil  default: to move the key to the options
+---@param allowed string|nil  a key that the list may have
+function check.only_items(list, name, advice, allowed)
   if type(list) == "table" and not getmetatable(list) then
-    check.list(list, name, true)
+    check.list(list, name)
     for key in pairs(list) do
-      if type(key) == "string" and key ~= "n" then -- `n` is that of table.pack
-        wrong(("%s must be a plain list: pass %s among the options, or remove it"):format(name, key))
+      if type(key) == "string" and key ~= "n" and key ~= allowed then -- `n` is that of table.pack
+        wrong(("%s must be a list, but has the key %q: %s"):format(name, key,
+          advice or "pass options in a table after the list"))
       end
     end
   end
@@ -116,7 +96,8 @@ local function names_of(kinds)
   return names[1] and table.concat(names, ", ") or "none"
 end
 
---- The options, {} for none. Raises for what is not a table, not an option, or of another kind.
+--- The options, {} for none. Raises for what is not a table, not an option, or of another kind, and for two time
+--- limits of a call to the server.
 function check.options(given, kinds)
   if given == nil then
     return {}
@@ -137,6 +118,9 @@ function check.options(given, kinds)
     elseif type(value) ~= kind then
       check.value(value, kind, name)
     end
+  end
+  if given.deadline and given.timeout and kinds.fail_fast then -- a wait for other clients ends at the earlier one
+    wrong("timeout has no effect beside deadline: remove one of them")
   end
   return given
 end

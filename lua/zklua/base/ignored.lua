@@ -1,7 +1,8 @@
---- Warns about arguments and options that have no effect.
+--- Reports surplus arguments, and logs other warnings about a program's mistakes once.
 ---
---- A warning names the program's line, and is logged once for it. Lua passes all results of a call in the last
---- position, as in `item:fail(text:gsub(...))`, so a value that may be such a result is not reported.
+--- Lua passes all results of a call in the last position, as in `item:fail(text:gsub(...))`, so a surplus value may be
+--- no mistake. Only a table that is plainly options is an error. Another value logs a warning, once for the program's
+--- line, unless it looks like such a result.
 ---
 --- `owner` is any public object, or a runtime. The warning goes to the log of its client, if it has one.
 local caller = require "zklua.base.caller"
@@ -11,6 +12,13 @@ local WARNINGS_MAX = 1000 -- different ones for each runtime
 
 -- The fields that lead from a public object towards its client or runtime.
 local LINKS = { "_client", "_runtime", "_state", "_cache", "_queue", "_read", "_held", "_inner", "client" }
+
+-- The options that programs pass to many calls. Names that data often has too, such as `id`, are left out.
+local COMMON_OPTIONS = {}
+for name in ([[acl container deadline delay ephemeral fail_fast fresh grace missing_ok parents recursive repeatable
+  sequential timeout ttl version wait watch]]):gmatch("%S+") do
+  COMMON_OPTIONS[name] = true
+end
 
 local ignored = {}
 
@@ -45,41 +53,18 @@ function ignored.warn_once(owner, key, message)
     or ("%d warnings about arguments and options were logged; further ones are not"):format(WARNINGS_MAX))
 end
 
--- Logs "PLACE: CALL ignores WHAT". Only `call` and `kind` count as the key, since `what` may differ at each call.
-local function warn(owner, call, kind, what)
-  local _, place = caller()
-  local start = ("%s%s ignores "):format(place and place .. ": " or "", call)
-  ignored.warn_once(owner, start .. kind, start .. what)
-end
-
---- Reports an option that has no effect in this call.
----@param owner table
----@param call string  such as "c:election"
----@param name string
----@param why string  completes "CALL ignores the option NAME"
-function ignored.option(owner, call, name, why)
-  warn(owner, call, name, ("the option %s %s"):format(name, why))
-end
-
---- Whether `value` can be meant as options: a table, but not a stat.
----@param value any
----@return boolean
-function ignored.is_options(value)
-  return type(value) == "table" and rawget(value, "czxid") == nil
-end
-
--- Whether a table has named fields, and is not an object or record of the library.
-local function has_options(value)
+-- Returns the first name among a table's keys, and whether all are common options; nil for an object or a stat.
+local function classify(value)
   local meta = getmetatable(value)
-  if type(meta) == "table" and rawget(meta, "__tostring") then
-    return false
+  if rawget(value, "czxid") or type(meta) == "table" and rawget(meta, "__tostring") then
+    return nil
   end
+  local name, is_common = nil, true
   for key in next, value do
-    if type(key) == "string" then
-      return true
-    end
+    name = type(key) == "string" and not (name and name < key) and key or name
+    is_common = is_common and COMMON_OPTIONS[key] ~= nil
   end
-  return false
+  return name, name and is_common
 end
 
 --- Reports a value that the function does not use, unless it may be a further result of the call that gave `previous`:
@@ -90,14 +75,20 @@ end
 ---@param value any
 ---@param previous any  the argument before it
 function ignored.argument(owner, call, position, value, previous)
-  local kind = type(value)
-  if ignored.is_options(value) and has_options(value) then
-    wrong(("%s takes no options as argument %d"):format(call, position))
-  elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
+  local kind, name, is_common = type(value), nil, nil
+  if kind == "table" then
+    name, is_common = classify(value)
+  end
+  local is_written = previous == nil or type(previous) == "function" -- few calls return a value after these
+  if is_common or name and position > 1 and is_written then
+    wrong(("%s takes no options as argument %d: remove { %s = ... }"):format(call, position, name))
+  elseif value and (name or position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
     or kind == "string" and previous == nil
-    or (kind == "number" or value == true) and (previous == nil or type(previous) == "function"
-      or type(previous) == "table" and not getmetatable(previous))) then
-    warn(owner, call, tostring(position), ("argument %d, a %s; remove it"):format(position, kind))
+    or (kind == "number" or value == true) and (is_written or type(previous) == "table" and not getmetatable(previous)))
+  then
+    local _, place = caller()
+    local start = ("%s%s ignores argument %d"):format(place and place .. ": " or "", call, position)
+    ignored.warn_once(owner, start, ("%s, a %s; remove it"):format(start, kind))
   end
 end
 

@@ -4,8 +4,8 @@
 --- (set the acl). Wherever the library takes an acl it takes one of the names "open", "creator",
 --- "read", one entry, or a list of entries.
 local acl_encoding = require "zklua.client.acl.encoding"
+local check = require "zklua.base.check"
 local core = require "zklua.core"
-local ignored = require "zklua.base.ignored"
 local wrong = require "zklua.base.wrong"
 
 local acl = {}
@@ -35,10 +35,8 @@ end
 function acl.digest(user, password, perms, algorithm)
   if type(user) ~= "string" or type(password) ~= "string" then
     wrong("user and password must be strings")
-  elseif ignored.is_options(algorithm) then
-    wrong("algorithm must be a string")
-  elseif type(algorithm) ~= "string" then -- as the second result of `perms:gsub(...)`, which 0.3 accepted
-    algorithm = nil
+  elseif algorithm ~= nil then
+    check.value(algorithm, "string", "algorithm")
   end
   local id, problem = core.digest_id(user, password, algorithm)
   if not id then
@@ -70,6 +68,9 @@ function acl.encode(value)
   end
   if type(list) ~= "table" or not list[1] then
     wrong('acl must be "open", "creator", "read" or a list of entries')
+  end
+  if not NAMED[value] then
+    check.only_items(list, "acl", "give only ACL entries in it")
   end
   local encoded, message = acl_encoding.encode(list)
   if not encoded then

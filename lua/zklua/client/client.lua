@@ -41,6 +41,7 @@ local CONNECT = {
   reply_max = "number", request_max = "number|string", repeatable = "boolean", wait = "boolean",
   follow_config = "boolean", failover_delay = "any", max_block = "any", grace = "grace", lease_renewal = "string",
 }
+Client._OPTIONS = CONNECT -- nginx's `start` takes them too
 
 --- Recipes are methods too; each file is loaded when it is first asked for.
 local RECIPES = {
@@ -62,11 +63,13 @@ function Client.new(connection, prefix, id)
 end
 
 local function check_auth(auth)
+  check.only_items(auth, "auth", 'write it as { { "digest", "user:password" } }')
   for i, credential in ipairs(auth or {}) do
     if type(credential) ~= "table" or type(credential[1]) ~= "string"
-      or type(credential[2]) ~= "string" then
+      or type(credential[2]) ~= "string" or credential[3] ~= nil then
       wrong(("auth[%d] must be { scheme, id }"):format(i))
     end
+    check.only_items(credential, ("auth[%d]"):format(i), "give only the scheme and the id", "_optional")
   end
 end
 
@@ -96,6 +99,7 @@ end
 local function find_servers(runtime, servers, secure)
   local machine = runtime.scheduler.machine
   local source = "servers"
+  check.only_items(servers, "servers", "pass options beside the list, not inside it")
   if not servers then
     servers, source = servers_of.find(runtime.servers, machine)
     if not servers then
@@ -175,20 +179,21 @@ end
 --- The options of zk.connect([servers,] [options]) as connection.new takes them; whether nobody has named the
 --- server.
 function Client.options(runtime, servers, options)
-  if type(servers) == "table" and servers[1] then
-    check.only_items(servers, "servers")
-  end
   if type(servers) == "table" and options == nil and not servers[1] then
     servers, options = servers.servers, servers
   end
   if options ~= nil then
     check.value(options, "table", "options")
   end
-  local failover_delay = options and options.failover_delay
-  options = merged(runtime.scheduler.defaults, runtime.connect_defaults, options or {})
+  local given = options or {}
+  if servers and given.servers and given.servers ~= servers then
+    wrong("the option servers has no effect, because the servers are already given: remove it")
+  end
+  options = merged(runtime.scheduler.defaults, runtime.connect_defaults, given)
   local place, unnamed = find_servers(runtime, servers or options.servers, options.tls)
   options.sasl = find_login(runtime.scheduler.machine, place.endpoints[1], options.sasl)
   complete(options, place)
+  tls.check_effect(given.tls)
   local problem
   if not options.acl then
     options.acl, options.acl_setting, problem = default_acl(runtime.scheduler.machine)
@@ -200,7 +205,7 @@ function Client.options(runtime, servers, options)
     options.follow_config, problem = servers_of.follow_config(options.follow_config)
   end
   if not problem then
-    options.failover_delay, problem = servers_of.failover_delay(failover_delay, options.failover_delay)
+    options.failover_delay, problem = servers_of.failover_delay(given.failover_delay, options.failover_delay)
   end
   if problem then
     wrong(problem)
@@ -213,25 +218,12 @@ function Client.options(runtime, servers, options)
   return options, unnamed
 end
 
--- Warns about the arguments of zk.connect that another one overrides.
-local function report_ignored(client, servers, options)
-  if type(servers) == "table" and not servers[1] then
-    servers, options = nil, options or servers
-  end
-  options = options or {}
-  if servers and options.servers and options.servers ~= servers then
-    ignored.option(client, "zk.connect", "servers", "because the servers are already given")
-  end
-  tls.report_ignored(client, "zk.connect", options.tls)
-end
-
 --- zk.connect([servers,] [options]) of a runtime.
 function Client.connect(runtime, ...)
   local options, unnamed = Client.options(runtime, ...)
   runtime:waiter("connect")
   local connection = connections.new(runtime, options)
   local client = Client.new(connection, nil, options.id)
-  report_ignored(client, ...)
   if options.wait ~= false then
     local connected, message, code = connection:wait_connected(connection.timeout)
     if not connected then

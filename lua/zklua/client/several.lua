@@ -1,5 +1,6 @@
 --- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
 --- update.lua has read-modify-write.
+local acls = require "zklua.client.acl"
 local by_caller = require "zklua.base.by_caller"
 local errors = require "zklua.base.errors"
 local fallbacks = require "zklua.client.fallbacks"
@@ -111,7 +112,7 @@ local function check_reads(self, list)
       paths.check(item[2], ("path of list[%d]"):format(i))
     end
     if next(item, (next(item, (next(item))))) then -- it has a third field
-      wrong(("list[%d] must have only an operation and a path"):format(i))
+      wrong(("list[%d] takes no options: give only an operation and a path"):format(i))
     end
     operations[i] = { item[1], full_path(self, item[2]) }
   end
@@ -147,6 +148,9 @@ function M.attach(Client)
     paths.check(path, "path")
     local call = self:limits(options, ENSURE)
     call.acl, call.container = options and options.acl, options and options.container
+    if call.acl ~= nil then
+      acls.encode(call.acl) -- raises even if the path exists
+    end
     call.repeatable = not call.fail_fast and by_caller
     return ensure(self, path, call, call.deadline)
   end

@@ -160,14 +160,12 @@ function Transaction:commit(options)
   if self.committed then
     wrong("the transaction has already been committed")
   end
+  local client, operations = self.client, self.operations
+  local deadline, fail_fast, once = client.connection:limits(options, COMMIT)
   self.committed = true
-  local operations = self.operations
   if not operations[1] then
-    check.options(options, COMMIT)
     return {}
   end
-  local client = self.client
-  local deadline, fail_fast, once = client.connection:limits(options, COMMIT)
   local task, message, why = client.connection:enter("transaction", self.paths[self.guards + 1], deadline, fail_fast,
     not once, once == by_caller and self.has_ephemeral)
   if not task then

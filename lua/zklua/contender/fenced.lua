@@ -80,6 +80,7 @@ function Guarded:commit(given)
     held:_lose_because("the session has ended") -- nothing of ours may be written on a later session
   end
   if held._over then
+    check.options(options, COMMIT)
     return held:_gone()
   end
   local results, message, code, index = self._inner:commit(options)
@@ -118,14 +119,17 @@ function Held:transaction()
   return setmetatable({ _held = self, _inner = inner }, guarded)
 end
 
-local CALL_OPTIONS = { timeout = true, deadline = true, fail_fast = true, repeatable = true }
+local CREATE = check.kinds({ repeatable = "boolean", ephemeral = "boolean", sequential = "boolean",
+  container = "boolean", ttl = "seconds", acl = "any" })
+local DELETE = check.kinds({ repeatable = "boolean", version = "version", missing_ok = "boolean" })
 
 -- One operation under the guard; its options are split into its own and those of the commit.
 local function one(held, name, options, ...)
   local operation, call = {}, {}
-  for key, value in pairs(options or {}) do
-    (CALL_OPTIONS[key] and call or operation)[key] = value
+  for key, value in pairs(options) do
+    (COMMIT[key] and call or operation)[key] = value
   end
+  operation.missing_ok = nil -- of `delete`, which applies it
   local transaction = held:transaction()
   local arguments = { ... }
   arguments[#arguments + 1] = operation
@@ -168,7 +172,7 @@ function Held:set(path, data, options)
 end
 
 function Held:create(path, data, options)
-  local result, message, code = one(self, "create", options, path, data or "")
+  local result, message, code = one(self, "create", check.options(options, CREATE), path, data or "")
   if not result then
     return nil, message, code
   end
@@ -176,13 +180,9 @@ function Held:create(path, data, options)
 end
 
 function Held:delete(path, options)
-  local wanted = {}
-  for key, value in pairs(options or {}) do
-    wanted[key] = value
-  end
-  wanted.missing_ok = nil
-  local result, message, code = one(self, "delete", wanted, path)
-  if result or code == "NONODE" and options and options.missing_ok then
+  options = check.options(options, DELETE)
+  local result, message, code = one(self, "delete", options, path)
+  if result or code == "NONODE" and options.missing_ok then
     return true
   end
   return nil, message, code

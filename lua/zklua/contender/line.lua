@@ -19,6 +19,7 @@
 --- the sequence counter is exhausted (see parents/sequence_overflow.lua).
 local by_caller = require "zklua.base.by_caller"
 local crowds = require "zklua.contender.line.crowd"
+local check = require "zklua.base.check"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.parents.sequence_overflow"
@@ -66,6 +67,7 @@ function Line.new(client, path, options)
     wrong(('dialect %q has no %s; for nodes named like sub0000000007, use { prefix = "sub" }')
       :format(tostring(dialect), kind))
   end
+  check.only_items(options.sees, "sees", 'list the dialects, as in { "kazoo" }')
   local excludes, unknown = dialects.exclusion(dialect, kind, options.sees)
   if not excludes then
     wrong(("unknown dialect %q in sees"):format(unknown))

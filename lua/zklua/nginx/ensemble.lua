@@ -17,7 +17,6 @@ local restore = require "zklua.nginx.cache.restore"
 local shelves = require "zklua.nginx.shelf"
 local sorted_keys = require "zklua.base.sorted_keys"
 local timers = require "zklua.scheduler.ngx_timers"
-local tls = require "zklua.session.tls"
 local wrong = require "zklua.base.wrong"
 
 local TURN = 0.15 -- seconds between looks at who reads, and at what somebody waits for
@@ -204,6 +203,7 @@ end
 -- The subtrees to follow: none lies in another.
 local function check_roots(list)
   local roots = {}
+  check.only_items(list, "cache", "list only paths in it, and pass options beside it")
   for _, path in ipairs(list or {}) do
     paths.check(path, "cache")
   end
@@ -221,19 +221,26 @@ local function check_members(members)
   for _, path in ipairs(sorted_keys(members)) do
     paths.check(path, "member")
     check.value(members[path], "string|table", ("member[%q]"):format(path))
+    if type(members[path]) == "table" then
+      require("zklua.recipes.discovery").check_instance(members[path])
+    end
   end
   return members
 end
 
 function Ensemble:start(given)
-  local own, options = {}, {}
+  local own, options, kinds = {}, {}, {}
+  for _, source in ipairs({ OPTIONS, Client._OPTIONS }) do
+    for name, kind in pairs(source) do
+      kinds[name] = kind
+    end
+  end
+  check.options(given, kinds)
   for key, value in pairs(given) do
     (OPTIONS[key] and own or options)[key] = value
   end
-  check.options(own, OPTIONS)
   local roots, members = check_roots(own.cache), check_members(own.member or {})
   options = Client.options(self.runtime, options)
-  tls.report_ignored(self.runtime, "zk.start", given.tls)
   if own.cache_file and not roots[1] then
     wrong("cache_file has nothing to keep: add the subtrees with start{ cache = { ... } }")
   elseif own.strict and not roots[1] then

@@ -125,6 +125,7 @@ function M.new()
     end
     ignored.surplus(runtime, "zk.start", 1, options, ...)
     local name = options.name or "default"
+    check.value(name, "string", "name")
     if ngx.get_phase() ~= "init_worker" then
       wrong("start must be called in init_worker_by_lua_block, once per worker")
     elseif find(name).options then

@@ -13,7 +13,6 @@ local check = require "zklua.base.check"
 local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.layouts.services"
-local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local metadata = require "zklua.layouts.metadata"
 local mirrors = require "zklua.client.mirror"
@@ -55,20 +54,23 @@ local function path_of(self, service)
   return paths.named(self._path, service, "service")
 end
 
-function Discovery:register(service, instance, options)
-  local path = path_of(self, service)
+--- Raises for the fields of an instance that a dialect cannot register.
+---@param instance any
+---@param layout table|nil  default: that of the default dialect
+local function check_instance(instance, layout)
   check.value(instance, "table", "instance")
   check.options(instance, FIELDS)
-  local folder = self._layout.folders[instance.consumer and "consumers" or "providers"]
-  if not folder then
+  if instance.consumer and layout ~= dialects.dubbo then
     wrong('registering a consumer requires dialect = "dubbo"')
+  elseif instance.scheme and (instance.consumer and instance.scheme ~= "consumer" or layout ~= dialects.dubbo) then
+    wrong('scheme has no effect, except for a provider with dialect = "dubbo": remove it')
   end
-  if instance.id and self._layout == dialects.dubbo then
-    ignored.option(self, "discovery:register", "id", 'in the dialect "dubbo", where the URL is the id')
-  end
-  if instance.scheme and (instance.consumer and instance.scheme ~= "consumer" or self._layout ~= dialects.dubbo) then
-    ignored.option(self, "discovery:register", "scheme", 'except for a provider in the dialect "dubbo"')
-  end
+end
+
+function Discovery:register(service, instance, options)
+  local path = path_of(self, service)
+  check_instance(instance, self._layout)
+  local folder = self._layout.folders[instance.consumer and "consumers" or "providers"]
   local name, data = self._layout.write(service, instance)
   if not name then
     wrong("payload: " .. data)
@@ -307,5 +309,7 @@ function Discovery:__tostring()
 end
 
 colon(Discovery, "discovery")
+
+M.check_instance = check_instance
 
 return M

@@ -18,7 +18,6 @@
 local changes = require "zklua.recipes.election.leaders"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
-local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
 local outage = require "zklua.contender.held.outage_errors"
@@ -53,12 +52,8 @@ local function new(client, path, options)
     or wrong(("mode must be \"dynamic\" or \"static\", not %q"):format(mode))
   if options.priority and mode == "static" then
     wrong('priority requires mode = "dynamic": in a static election the first candidate becomes the leader')
-  end
-  if options.dialect and options.dialect ~= "kazoo" and mode == "static" then -- kazoo's makes parents persistent
-    ignored.option(client, "c:election", "dialect", 'with mode = "static", whose node has a fixed name')
-  end
-  if options.id and options.data and options.id ~= options.data then
-    ignored.option(client, "c:election", "id", "because data replaces it")
+  elseif options.dialect and options.dialect ~= "kazoo" and mode == "static" then -- kazoo's makes parents persistent
+    wrong('dialect has no effect with mode = "static", whose node has a fixed name: remove it')
   end
   return setmetatable({
     _client = client,

@@ -11,15 +11,21 @@
 --- is left. Costs a request for each who waits, whatever their number, and none when it opens.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local ignored = require "zklua.base.ignored"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
+local wrong = require "zklua.base.wrong"
 
 local Gate = {}
 Gate.__index = Gate
 
-local function new(client, path, options)
-  check.options(options, {})
+local function new(client, path, surplus)
+  if type(surplus) ~= "table" or surplus.czxid then
+    ignored.argument(client, "c:gate", 2, surplus, path)
+  elseif check.options(surplus, { container = "boolean" }).container then
+    wrong("container = true has no effect, because the parents of a gate are always persistent: remove it")
+  end
   return setmetatable({ _client = client, _path = paths.check_below_root(path, "path") }, Gate)
 end
 

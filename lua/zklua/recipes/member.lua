@@ -231,7 +231,9 @@ local function split(options)
         waits[name] = value
       end
     end
-    for _, id in ipairs(options.replaces or {}) do
+    check.only_items(options.replaces, "replaces", 'list the session ids, as in { "0x1a" }')
+    for i, id in ipairs(options.replaces or {}) do
+      check.value(id, "string", ("replaces[%d]"):format(i))
       replaces[id] = true
     end
   end

@@ -10,7 +10,6 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
-local ignored = require "zklua.base.ignored"
 local plain_hold = require "zklua.contender.held.acquire_grace"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.held.running"
@@ -61,7 +60,7 @@ function M.new(client, locks, options)
     has_path = has_path or type(lock) == "string"
   end
   if used.container ~= nil and not has_path then
-    ignored.option(client, "c:multilock", "container", "because no lock is given as a path; set it on each lock")
+    wrong("container has no effect, because no lock is given as a path: set it on each lock")
   end
   table.sort(sorted, function(a, b)
     return a._line.path < b._line.path

@@ -32,7 +32,6 @@ local exhausted = require "zklua.contender.parents.sequence_overflow"
 local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
 local ids = require "zklua.recipes.queue.ids"
-local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local limits = require "zklua.recipes.queue.limit"
 local plain_hold = require "zklua.contender.held.acquire_grace"
@@ -184,7 +183,7 @@ end
 
 --- Adds all or none, in this order, in one transaction; their paths.
 function Queue:put_all(list, options)
-  check.list(list, "list", true)
+  check.list(list, "list")
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end
@@ -239,7 +238,8 @@ end
 
 --- `for item in queue:items() do`; ends when this handle is closed or the task cancelled.
 function Queue:items(options)
-  options = { grace = check.options(options, { grace = "any" }).grace, wait = math.huge }
+  options = { grace = check.options(options, { grace = "grace" }).grace, wait = math.huge }
+  check_grace_applies(self._lease, options)
   return function()
     local item, message, code = self:take(options)
     if not item and code ~= "CLOSED" and code ~= "CANCELLED" then
@@ -272,8 +272,6 @@ function Queue:each(fn, options)
     wrong("isolate must not be negative")
   elseif options.isolate and not self._lease then
     wrong("isolate requires leases: with lease = false, the item of a worker that crashes is not taken again")
-  elseif options.pause and options.pause > 0 and not self._lease then
-    ignored.option(self, "queue:each", "pause", "with lease = false, where a failed item is dead-lettered immediately")
   end
   check_grace_applies(self._lease, options)
   local runtime, settings = self._client.runtime, {}

@@ -46,6 +46,7 @@ local status = require "zklua.recipes.tasks.status"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { container = "boolean", grace = "any" }
+local SUBMIT = check.kinds({ repeatable = "boolean" })
 local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "function", tasks = "limit",
   tries = "count", pause = "seconds", settle = "seconds", balance = "boolean|string", results = "count",
   grace = "grace", drain = "seconds" }
@@ -74,7 +75,7 @@ function Tasks:submit(kind, data, options)
   paths.named(self.Tasks, kind)
   check.value(data == nil and "" or data, "string", "data")
   local more = { sequential = true, parents = true }
-  for key, value in pairs(options or {}) do
+  for key, value in pairs(check.options(options, SUBMIT)) do
     more[key] = value
   end
   local client, prefix = self._client, paths.child(self.Tasks, kind .. "-")
@@ -263,8 +264,8 @@ end
 function Tasks:work(options)
   options = check.options(options, WORK)
   local client, handlers = self._client, options.handlers or wrong("handlers must be a table of functions")
-  for _, handler in pairs(handlers) do
-    check.only_items(handler, "a handler")
+  for kind, handler in pairs(handlers) do
+    check.only_items(handler, "handlers." .. tostring(kind), "a command takes no options; call zk.run in a function")
   end
   local weight, keep = options.weight or 1, options.results or KEEP
   if not (weight > 0 and weight < math.huge) or options.tries == 0 or options.tasks == 0 then

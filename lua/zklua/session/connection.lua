@@ -7,7 +7,6 @@ local core = require "zklua.core"
 local errors = require "zklua.base.errors"
 local features = require "zklua.session.old_servers.features"
 local handlers = require "zklua.base.handlers"
-local ignored = require "zklua.base.ignored"
 local jitter = require "zklua.base.jitter"
 local request_max = require "zklua.session.request_max"
 local returned = require "zklua.base.callback_results"
@@ -257,10 +256,6 @@ function Connection:limits(options, kinds)
     return core.now() + self.timeout, self.fail_fast, self.repeatable
   end
   check.options(options, kinds or CALL)
-  if options.deadline and options.timeout then
-    ignored.option({ runtime = self.runtime, connection = self }, "this call", "timeout",
-      "because deadline is given too; use one of them")
-  end
   local fail_fast, repeatable = options.fail_fast, options.repeatable
   if fail_fast == nil then
     fail_fast = self.fail_fast

@@ -4,7 +4,6 @@
 --- file which is missing now may be there for the next attempt.
 local check = require "zklua.base.check"
 local core = require "zklua.core"
-local ignored = require "zklua.base.ignored"
 local reasons = require "zklua.base.reasons"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -44,20 +43,17 @@ function M.options(options)
   return options
 end
 
---- Warns about settings in the option `tls` that have no effect.
----@param owner table  as for ignored.option
----@param call string
+--- Raises for a setting that has no effect. Only for a program's own table: the environment and rc.lua hold defaults.
 ---@param options table|boolean|nil
-function M.report_ignored(owner, call, options)
+function M.check_effect(options)
   if type(options) ~= "table" then
     return
   elseif options.ca and options.verify == false then
-    ignored.option(owner, call, "tls.ca", "with verify = false, which accepts any certificate")
+    wrong("tls.ca has no effect with verify = false, which accepts any certificate: remove one of them")
   elseif options.ca_password and not options.ca then
-    ignored.option(owner, call, "tls.ca_password", "without tls.ca")
-  end
-  if options.password and not (options.cert or options.ca) then
-    ignored.option(owner, call, "tls.password", "without tls.cert or tls.ca")
+    wrong("tls.ca_password has no effect without tls.ca: add the trust store, or remove the password")
+  elseif options.password and not (options.cert or options.ca) then
+    wrong("tls.password has no effect without tls.cert or tls.ca: add that file, or remove the password")
   end
 end
 

@@ -31,16 +31,13 @@ local DIFFERS = "\nThe seed was run again for its trace, and did not fail in the
   .. "outside its processes, reset that at the start of each run"
 
 local KNOWN = {
-  file = "string", main = "function", arguments = "table", processes = "any", seed = "count",
-  seeds = "limit", faults = "any", seconds = "seconds", patience = "seconds",
+  file = "string", main = "function", arguments = "table", processes = "number|table", seed = "count",
+  seeds = "limit", faults = "boolean|table", seconds = "seconds", patience = "seconds",
   session_timeout = "seconds", check = "function", container_interval = "seconds", operator = "table",
 }
 
 local function check_faults(faults)
-  check.list(faults, "faults")
-  if not faults[1] and next(faults) then
-    wrong('faults must be a list, such as { "cut", "kill" }')
-  end
+  check.only_items(faults, "faults", 'list their names, such as { "cut", "kill" }')
   local known = {}
   for _, kind in ipairs(trials.ALL_KINDS) do
     known[kind] = true
@@ -61,9 +58,19 @@ local function check_options(options)
   check.options(options, KNOWN)
   if (options.file == nil) == (options.main == nil) then
     wrong("specify the program with either file or main")
+  elseif options.arguments and options.main then
+    wrong("arguments has no effect with main: remove it, or give the program as file")
+  elseif options.seeds == 0 then
+    wrong("seeds must be at least 1")
   end
   if type(options.faults) == "table" then
     check_faults(options.faults)
+  end
+  for _, name in ipairs({ "arguments", "processes", "operator" }) do
+    check.only_items(options[name], name, "pass options beside the list, not inside it")
+  end
+  for i, name in ipairs(type(options.processes) == "table" and options.processes or {}) do
+    check.value(name, "string", ("processes[%d]"):format(i))
   end
   local interval = options.container_interval
   if interval and not (interval >= 0.001 and interval <= DAY) then
@@ -73,7 +80,6 @@ local function check_options(options)
   elseif options.operator and not options.operator[1] then
     wrong("operator must list at least one path")
   end
-  check.list(options.operator or {}, "operator")
   for i, path in ipairs(options.operator or {}) do
     paths.check_below_root(path, ("operator[%d]"):format(i))
   end
@@ -165,14 +171,7 @@ end
 ---@return boolean|nil ok, string|nil message, zklua.sim.Run run
 function M.run(options, ...)
   check_options(options)
-  local log = new_log()
-  ignored.surplus(log, "sim.run", 1, options, ...)
-  for _, name in ipairs({ "processes", "faults", "operator" }) do
-    check.only_items(options[name], name)
-  end
-  if options.arguments and options.main then
-    ignored.option(log, "sim.run", "arguments", "with main; they are for file")
-  end
+  ignored.surplus(new_log(), "sim.run", 1, options, ...)
   local first = options.seed or 1
   local ok, message, run
   for seed = first, first + (options.seeds or 1) - 1 do

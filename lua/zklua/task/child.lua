@@ -15,7 +15,6 @@
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
 local escape = require "zklua.base.escape"
-local ignored = require "zklua.base.ignored"
 local readable = require "zklua.base.readable"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
@@ -34,17 +33,17 @@ local OPTIONS = {
   timeout = "seconds", limit = "limit", keep_daemons = "boolean", check = "boolean",
 }
 
--- `check` is the only option that may be inside `argv`. Returns its value, and a table with the keys that are ignored.
+-- `check` is the only option that may be inside `argv`.
 local function find_check(argv, options)
   local inside = rawget(argv, "check")
-  if type(inside) ~= "boolean" or options.check == not inside then
-    return options.check, argv
+  if inside == nil then
+    return options.check
   end
-  local unused = {}
-  for name in next, argv do
-    unused[name] = name ~= "check" or nil
+  check.value(inside, "boolean", "check")
+  if options.check == not inside then
+    wrong("check has different values inside argv and among the options: remove one of them")
   end
-  return inside, unused
+  return inside
 end
 
 local function check_arguments(argv, options)
@@ -56,7 +55,16 @@ local function check_arguments(argv, options)
       wrong(("argv[%d] must be a string, not a %s"):format(i, type(word)))
     end
   end
+  check.only_items(argv, "argv", nil, "check")
   check.options(options, OPTIONS)
+  if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
+    wrong('limit has no effect, because no output is captured: remove it, or use stdout = "capture"')
+  end
+  for name, value in pairs(options.env or {}) do
+    if type(name) ~= "string" or type(value) == "function" or type(value) == "table" and not getmetatable(value) then
+      wrong('env must map names to strings, as in { LANG = "C" }')
+    end
+  end
   for _, name in ipairs({ "stdout", "stderr" }) do
     local value = options[name]
     if value and value ~= "capture" and value ~= "inherit" then
@@ -178,11 +186,7 @@ end
 local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
-  local is_checked, unused = find_check(argv, options)
-  check.only_items(unused, "argv")
-  if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
-    ignored.option(runtime, "zk.run", "limit", "because no output is captured")
-  end
+  local is_checked = find_check(argv, options)
   local task = runtime:waiter("run")
   while (runtime.burst or 0) > BURST_MAX and not task:interrupted() do
     runtime.delayed_starts = (runtime.delayed_starts or 0) + 1

@@ -73,6 +73,6 @@ describe("the limits of a request", function()
   end
 
   it("are the deadline that was given", function()
-    assert.same({ deadline = 105 }, c:limits({ deadline = 105, timeout = 3 }))
+    assert.same({ deadline = 105 }, c:limits({ deadline = 105 }))
   end)
 end)
