@@ -46,7 +46,14 @@ describe("resty.zklua #once", function()
       "start: default is already started; give a second ensemble its own name: start{ name = ... }" },
     { "a start with a colon", 'servers = "127.0.0.1:1" } zk:start{ servers = "127.0.0.1:1"',
       "start is a function: call it with a dot, as in zk.start{ ... }" },
-    { "an unknown option", 'servers = "127.0.0.1:1", caches = { "/" }', 'unknown option "caches"; valid options: ' },
+    { "an unknown option", 'servers = "127.0.0.1:1", caches = { "/" }',
+      'unknown option "caches"; valid options: acl, auth, cache, cache_file, ' },
+    { "an option inside cache", 'servers = "127.0.0.1:1", cache = { "/flags", strict = true }',
+      'cache must be a list, but has the key "strict"' },
+    { "an unknown field of a member", 'servers = "127.0.0.1:1", member = { ["/services/web"] = { prot = 80 } }',
+      'unknown option "prot"; valid options: address, ' },
+    { "a TLS setting without effect", 'servers = "127.0.0.1:1", tls = { password = "a" }',
+      "tls.password has no effect without tls.cert or tls.ca" },
     { "max_block", 'servers = "127.0.0.1:1", max_block = 30', "max_block is not supported in nginx" },
     { "no server", 'cache = { "/flags" }', "no server is specified" },
     { "a cache that is no path", 'servers = "127.0.0.1:1", cache = { "flags" }', "cache must start with '/'" },
@@ -70,20 +77,33 @@ describe("resty.zklua #once", function()
       (server:get("/get")))
   end)
 
-  it("warns about arguments that have no effect", function()
+  it("raises for options that have no effect, and warns about other surplus arguments", function()
     start({ locations = { get = [[
-      local bogus, cache, live = { bogus = 1 }, zk.cache("/flags", { default = 1 }), zk.live("/flags/a")
-      cache:ready(5, bogus) cache:get("/a", bogus) cache:children("/", bogus) cache:list(bogus) cache:age(bogus)
-      cache:close(bogus) live:wait(nil, 0, bogus) live:close(bogus)
-      zk.discovery("/flags") zk.discovery("/flags", bogus):services(bogus)
-      zk.client():election("/e", { mode = "static", dialect = "curator" })
-      ngx.say((cache:get("/a")))
+      local cache, live, services = zk.cache("/flags"), zk.live("/flags/a"), zk.discovery("/flags")
+      local extra, bogus = { timeout = 1 }, { bogus = 1 }
+      for _, call in ipairs({
+        { zk.cache, "/flags", extra }, { cache.ready, cache, 5, extra }, { cache.get, cache, "/a", extra },
+        { cache.children, cache, "/", extra }, { cache.list, cache, extra }, { cache.age, cache, extra },
+        { cache.close, cache, extra }, { live.wait, live, tostring, 0, extra }, { live.close, live, extra },
+        { zk.discovery, "/flags", bogus }, { services.services, services, bogus },
+        { services.instances, services, "s", bogus }, { services.pick, services, "s", bogus },
+      }) do
+        ngx.say((select(2, pcall(unpack(call))):gsub("^%S+ ", ""):gsub("[:;] .*", "")))
+      end
+      ngx.say((cache:get("/a", bogus)))
     ]] } })
-    assert.equal("1", server:get("/get"):sub(1, 1))
-    for call in ("zk.cache cache:ready cache:get cache:children cache:list cache:age cache:close live:wait live:close "
-      .. "zk.discovery discovery:services c:election"):gmatch("%S+") do
-      server:logs(call .. " ignores")
-    end
+    assert.equal([[
+zk.cache takes no options as argument 2
+cache:ready takes no options as argument 2
+cache:get takes no options as argument 2
+cache:children takes no options as argument 2
+cache:list takes no options as argument 1
+cache:age takes no options as argument 1
+cache:close takes no options as argument 1
+live:wait takes no options as argument 3
+live:close takes no options as argument 1
+]] .. ('unknown option "bogus"\n'):rep(4) .. "1\n", (server:get("/get")))
+    server:logs("cache:get ignores argument 2, a table")
   end)
 
   it("refuses a cache where no worker is", function()

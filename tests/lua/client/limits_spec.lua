@@ -74,5 +74,6 @@ describe("the limits of a request", function()
 
   it("are the deadline that was given", function()
     assert.same({ deadline = 105 }, c:limits({ deadline = 105 }))
+    assert.error_matches(function() c:limits({ deadline = 105, timeout = 3 }) end, "timeout has no effect beside")
   end)
 end)
