@@ -63,14 +63,6 @@ local function keep(pool, item, step, why, message, code)
   return true
 end
 
--- The pause after a failure. With the options of 0.5 alone, closing the handle does not end it.
-local function pause_for(seconds, queue, options)
-  if options.backoff or options.drain then
-    return queue._closed:wait(seconds)
-  end
-  return queue._client.runtime:sleep(seconds)
-end
-
 -- Dead-letters an item. If that fails for a leased one, its count prevents another attempt. One without a lease is
 -- requeued, for much later, only if it is too large for any dead letter.
 ---@param pool zklua.QueuePool
@@ -84,7 +76,7 @@ local function put_aside(pool, item, why)
   elseif code == "LIMIT" and (settle(item, item.release, { delay = BACKOFF_MAX }) or settle(item, item.release)) then
     item._client.connection:log("warning", ("item %s was requeued, because it cannot be dead-lettered: %s; correct "
       .. "that, or remove the item"):format(item._path, message))
-    pause_for(pool.options.pause or PAUSE, pool.queue, pool.options) -- its dialect may have no delays
+    pool.queue._closed:wait(pool.options.pause or PAUSE) -- its dialect may have no delays
     return true
   end
   return keep(pool, item, item.fail, why, message, code)
@@ -173,12 +165,12 @@ local function work(pool, item)
   elseif options.backoff then -- the delay is stored first, so that it survives a crash during the pause
     local pause = math.max(0, options.pause or 0)
     item:release({ delay = pause + backoff(options, before + 1) }) -- after a TIMEOUT it continues in the background
-    pause_for(pause, queue, options)
+    queue._closed:wait(pause)
     return true
   elseif item._is_running then -- a crash during the pause is not this item's
     item._is_running = not counts.store(item, item._count)
   end
-  pause_for(options.pause or PAUSE, queue, options)
+  queue._closed:wait(options.pause or PAUSE)
   return item:release()
 end
 

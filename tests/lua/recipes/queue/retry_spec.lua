@@ -527,8 +527,9 @@ describe("queue:each with failing items", function()
     end)
   end)
 
-  for _, options in ipairs({ { backoff = 10, pause = 60 }, { drain = 100, pause = 60 } }) do
-    it("ends a pause when the handle is closed, with " .. (options.drain and "drain" or "backoff"), function()
+  for name, options in pairs({ backoff = { backoff = 10, pause = 60 }, drain = { drain = 100, pause = 60 },
+    ["no other option"] = { pause = 60 } }) do
+    it("ends a pause when the handle is closed, with " .. name, function()
       program(function(queue, zk)
         assert(queue:put("a"))
         zk.spawn(function() return zk.sleep(1) and queue:close() end)
