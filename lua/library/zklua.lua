@@ -3851,7 +3851,7 @@ function WriteHeld:downgrade() end
 --- ```
 ---
 --- A client logs a warning if it finds that a holder uses another number. It can detect that for holders that use
---- kazoo, or zklua 0.6 or later. It also logs a warning if more than its `permits` are held.
+--- kazoo or zklua. It also logs a warning if more than its `permits` are held.
 ---
 --- #### Sharing a semaphore with Curator or kazoo
 ---
@@ -4076,9 +4076,8 @@ function Multilock:try(options) end
 --- The leader also has a *guard node* beside `path`. If either node is deleted, the term is lost, and the old leader
 --- can neither make a *fenced write* nor delete its successor's node. Each fenced write costs one more read.
 ---
---- That protection requires that all candidates are zklua 0.5 or later, and that they may write the node, list its
---- parent and delete from the parent. Otherwise a node that is replaced within one round trip can be mistaken for the
---- old one.
+--- That protection requires that all candidates use zklua, and that they may write the node, list its parent and delete
+--- from the parent. Otherwise a node that is replaced within one round trip can be mistaken for the old one.
 ---
 --- #### Deleting the leader's node
 ---
@@ -4475,10 +4474,10 @@ local Queue = {}
 ---
 --- #### Cleanup of ids and attempt counts
 ---
---- If an item is deleted by hand, by another library or by a release of zklua that has no ids, its nodes in `PATH-ids`
---- and `PATH-tries` remain, also with `container = true`. Cleanup starts when the ids, or the counts, number more than
---- 16 plus twice the queue's length. Each `put` with an `id` then deletes up to 256 unused ids. Each delayed retry of a
---- counted *attempt* deletes up to 256 unused counts.
+--- If an item is deleted by hand or by another library, its nodes in `PATH-ids` and `PATH-tries` remain, also with
+--- `container = true`. Cleanup starts when the ids, or the counts, number more than 16 plus twice the queue's length.
+--- Each `put` with an `id` then deletes up to 256 unused ids. Each delayed retry of a counted *attempt* deletes up to
+--- 256 unused counts.
 ---
 --- #### Limiting the length
 ---
@@ -5093,14 +5092,14 @@ function FailedItem:done(options) end
 --- entered with the same `id`, as after a restart. To get that warning, set an `id`: those of the default form,
 --- `HOST/PID`, are not compared.
 ---
---- Neither check covers parties of Curator, kazoo, or zklua before 0.7.
+--- Neither check covers parties of Curator or kazoo.
 ---
 --- #### Other nodes below a barrier
 ---
 --- A readable ephemeral child of `path` counts as a party, unless it is named like another recipe's node, such as a
 --- lock's.
 ---
---- Curator, kazoo and zklua 0.4 count every child, so keep other nodes out of a path that you share with them.
+--- Curator and kazoo count every child, so keep other nodes out of a path that you share with them.
 ---@param path string  parent node of the parties' nodes
 ---@param options zklua.BarrierOptions  number of parties, and this party's ID
 ---@return zklua.Barrier barrier  the barrier object of one party
@@ -5524,8 +5523,7 @@ function MemberGroup:wait(count, options) end
 --- #### Forced runs
 ---
 --- A run with `force` still takes the lock. It belongs to the period of the previous run if that period has not ended,
---- so a repair does not cancel the next scheduled run. Callers with a release before 0.6 count a period from the forced
---- run's own start.
+--- so a repair does not cancel the next scheduled run.
 ---
 --- If a forced run omits `every` or `tries`, it uses the value that earlier callers have stored in `path/runs`.
 ---

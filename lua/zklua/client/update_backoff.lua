@@ -10,7 +10,7 @@
 ---   so a plain read is outdated when it returns. This one returns when that write commits, a round trip before the
 ---   writer's next read does.
 ---
---- Nothing is stored on the server, so other libraries can share the node. But the turns leave them no gaps.
+--- Nothing is stored on the server, so other libraries can share the node, although the turns leave them no gaps.
 local errors = require "zklua.base.errors"
 local jitter = require "zklua.base.jitter"
 

@@ -4,7 +4,7 @@
 --- alone, and a successor then creates it again while the old guard remains. Three rules keep the old leader out:
 ---
 --- * Each fenced write and the release check the guard, and the version of the leader node.
---- * A leader node is created at version 0, also by zklua 0.4 and other libraries, but no term has that version.
+--- * A leader node is created at version 0, also by other libraries, but no term has that version.
 --- * A successor deletes the old guards, and only then raises the version and starts its term.
 ---
 --- Each write follows a read. In between, the node can be deleted and created again with the version that was read:

@@ -14,8 +14,8 @@ local layouts = {}
 layouts.NAME_MAX = 500
 
 --- Marks that distinguish a candidate of an election from a contender of a lock, with which it shares its layout.
---- CANDIDATE goes between the unique part of a name and its last word, which is all that Curator, kazoo and earlier
---- releases of zklua compare. Names with a custom prefix have no room for it: SIGNED_CANDIDATE ends their signature.
+--- CANDIDATE goes between the unique part of a name and its last word, which is all that Curator and kazoo compare.
+--- Names with a custom prefix have no room for it: SIGNED_CANDIDATE ends their signature.
 layouts.CANDIDATE, layouts.SIGNED_CANDIDATE = "election-", "-e"
 
 --- Suffixes: of the guard node beside a static election's node, and of the node that `c:share` holds while it computes.

@@ -97,7 +97,7 @@ function Shelf:set_source(options, is_strict)
   self.source = table.concat(self.servers, ",") .. "\n" .. self.chroot
 end
 
---- Where a subtree's nodes are from, if not from this worker's source. Release 0.4 recorded none.
+--- Where a subtree's nodes are from, if not from this worker's source.
 ---@param root string
 ---@return string|nil
 function Shelf:other_source(root)

@@ -64,7 +64,7 @@ local function drop_early_permit(found)
   end
 end
 
--- One marked name makes a line an election: the others may be of Curator's LeaderSelector, or of an earlier release.
+-- One marked name makes a line an election: the others may be of Curator's LeaderSelector.
 local function has_candidate(names)
   for _, name in ipairs(names or {}) do
     if layouts.is_candidate(name) then

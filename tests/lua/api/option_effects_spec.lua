@@ -1,11 +1,11 @@
--- Methods and options of release 0.1. Each option must take effect.
+-- The effects of item:retry, and of options that few programs use.
 local zk = require("zklua")
 
 local function code_of(...)
   return (select(3, ...))
 end
 
-describe("from release 0.1,", function()
+describe("a method or option takes effect:", function()
   local function case(name, fn)
     it(name, zk.test(function()
       local server = zk.server()

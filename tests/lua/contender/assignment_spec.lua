@@ -30,7 +30,7 @@ local function by_number(item, members)
   return member and member.load < member.most and member.name or nil
 end
 
--- Places every item, as release 0.3 does.
+-- Places every item anew: the simple rule that the incremental one must match.
 local function from_scratch(items, members, place)
   local by_name, free, owned, moves = {}, {}, {}, {}
   for _, member in ipairs(members) do

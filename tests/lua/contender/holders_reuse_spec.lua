@@ -18,7 +18,7 @@ describe("a reused name", function()
       local c = us:client()
       return c, assert(static(c, "b"):latch(25))
     end,
-    ["a candidate of release 0.4"] = function()
+    ["a candidate that leaves the version at 0"] = function()
       local c, mine = us:client(), { ephemeral = true }
       assert(c:transaction():create("/top/e", "b", mine)
         :create("/top/e-_c_00000000-0000-0000-0000-000000000000", "b", mine):commit())

@@ -147,7 +147,7 @@ describe("the history of once", function()
     shift_last("/a", -7200)
     assert(c:delete("/a/runs", { recursive = true }))
     local path = assert(c:create("/a/runs/run-", "running old", { sequential = true, parents = true }))
-    assert(c:set(path, "ok old")) -- as release 0.6 records a run
+    assert(c:set(path, "ok old")) -- a stored run without a start
     assert.is_false((c:once("/a", { every = 3600 }, error)))
     copy("/a", "/b")
     assert.is_false((c:once("/b", { every = 3600 }, error)))

@@ -7,7 +7,7 @@
 ---   root      the path of a cached subtree; the Unix time at which it was last known to be up to date
 ---   node      its path; its record, as in shelf.lua. A parent comes before its children
 ---   kept      "/", the Unix time at which a service became empty, and the path of an instance that `keep_last` keeps;
----             its record. Release 0.5 takes it for a node without a parent, and skips it
+---             its record
 local core = require "zklua.core"
 local libc = require "zklua.scheduler.ngx_libc"
 local shelves = require "zklua.nginx.shelf"

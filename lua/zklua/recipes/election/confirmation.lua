@@ -4,8 +4,8 @@
 --- A write of the data would wake the next candidate, and make a LeaderLatch miss its turn. An ACL change fires no
 --- watch, so an observer that comes too early polls. The UUID in a candidate's name ends in PROMISE if it will confirm.
 ---
---- Other candidates never confirm: those of other libraries and earlier releases, and those that cannot be sure of the
---- admin permission. Such a one counts as the leader if no preferred candidate waits, or if it stays first for GRACE.
+--- Other candidates never confirm: those of other libraries, and those that cannot be sure of the admin permission.
+--- Such a one counts as the leader if no preferred candidate waits, or if it stays first for GRACE.
 ---
 --- The confirmation is only for observers. A candidate never reads it, and leads even if the server refuses it.
 local acl_text = require "zklua.client.acl_text"

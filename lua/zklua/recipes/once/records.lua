@@ -5,13 +5,11 @@
 --- the period of the run before it, if that has not ended, so a repair at noon does not cancel the next night's run.
 ---
 --- The data of `PATH/runs` is "tries=N every=SECONDS", from the last caller that found the job not done; without
---- `every`, the period never ends. Releases before 0.6 neither read nor write it. It lets a listing show that a job is
---- exhausted; a caller decides by its own options.
+--- `every`, the period never ends. Stored runs may lack it. It lets a listing show that a job is exhausted; a caller
+--- decides by its own options.
 ---
 --- A run starts at the ctime of its node, which a copy (`load`, `cp`, `restore`) does not keep. So `PATH/zklua-starts`
---- has a line "NAME/TAG MILLISECONDS" for each run, where TAG is from its ID. It is a node of its own because older
---- clients depend on the exact name and data of a run, cannot delete a run that has a child, and overwrite the data of
---- `PATH/runs`.
+--- has a line "NAME/TAG MILLISECONDS" for each run, where TAG is from its ID. Stored runs may lack a line.
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
@@ -124,7 +122,7 @@ function M.read(client, path, options)
       starts, starts_zxid = parse_starts(data, stat)
       return nil
     end
-    -- A run that an older client has recorded since the starts were written has no line, whatever its name.
+    -- A run that was recorded without a start, since the starts were written, has no line, whatever its name.
     local run, is_copy = parse(node, data, stat, (stat.version == 0 or stat.czxid <= starts_zxid) and starts or {})
     births[run], originals[run] = stat.czxid, not is_copy and stat or nil
     return run

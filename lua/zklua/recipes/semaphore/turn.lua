@@ -7,7 +7,7 @@
 --- * as soon as too few permits are free;
 --- * as soon as the first contender wants more permits than are free, which its name shows;
 --- * after the same contender has been first for STALL seconds. It is paused, or it waits for several permits
----   without a mark, as those of release 0.4 do.
+---   without a mark, as those of other libraries do.
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 

@@ -1,8 +1,8 @@
 --- Counts the attempts at an item in `PATH-tries/NAME`.
 ---
 --- The data are the count and the item's czxid, since names can repeat. A count that is created with its item first
---- has the czxid 0. While an attempt runs, the count has one more leading zero, up to two, which older releases read
---- too. So the zeros of an item that is taken count its last attempts that a crash or an expiry has interrupted.
+--- has the czxid 0. While an attempt runs, the count has one more leading zero, up to two. So the zeros of an item
+--- that is taken count its last attempts that a crash or an expiry has interrupted.
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
