@@ -6711,7 +6711,7 @@ local Tasks = {}
 --- its name. The message then says that the task was submitted, so do not submit it again.
 ---@param kind string  selects the handler that runs the task; it must be a valid node name
 ---@param data string|nil  input for the handler. Default: "".
----@param options zklua.WriteOptions|nil  time limit and `repeatable`
+---@param options zklua.WriteOptions|nil  time limit, `repeatable`, and the task's `acl` as for `c:create`
 ---@return string|nil name  the task's name, such as `KIND-0000000007`
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code

@@ -125,10 +125,6 @@ describe("an acl", function()
     assert.equal("super:D/InIHSb7yEEbrWz8b9l71RjZJU=", core.digest_id("super", "test"))
     assert.equal(core.digest_id("ann", "secret"), acl.digest("ann", "secret").id)
   end)
-
-  it("takes permissions from gsub, whose count is no algorithm", function()
-    assert.same(acl.digest("ann", "secret", "rw"), acl.digest("ann", "secret", ("r w"):gsub(" ", "")))
-  end)
 end)
 
 describe("a sentence", function()

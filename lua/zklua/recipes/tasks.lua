@@ -46,7 +46,7 @@ local status = require "zklua.recipes.tasks.status"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { container = "boolean", grace = "any" }
-local SUBMIT = check.kinds({ repeatable = "boolean" })
+local SUBMIT = check.kinds({ repeatable = "boolean", acl = "any" })
 local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "function", tasks = "limit",
   tries = "count", pause = "seconds", settle = "seconds", balance = "boolean|string", results = "count",
   grace = "grace", drain = "seconds" }

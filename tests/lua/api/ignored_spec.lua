@@ -337,6 +337,13 @@ describe("what has no effect", function()
     assert.same({}, warnings)
   end)
 
+  it("is accepted in a default from the environment", function()
+    local uv = require("luv")
+    uv.os_setenv("ZKLUA_TLS_PASSWORD", "a")
+    finally(function() uv.os_unsetenv("ZKLUA_TLS_PASSWORD") end)
+    assert.equal("a", assert(connect_with_tls(nil)).connection.options.tls.password)
+  end)
+
   it("is not found in an option that restates the default, or has another effect", function()
     assert(c:discovery("/d", { dialect = "dubbo" }):register("s", { consumer = true, scheme = "consumer" }))
     c:election("/e", { mode = "static", dialect = "kazoo" })
