@@ -22,19 +22,29 @@ to the current node. Most commands that take several paths expand [wildcards](..
 --- The paragraphs before and after the table of the common options.
 M.COMMON_INTRODUCTION = [[
 Give these options after the command's name. `zklua --help` lists the options that go before it, which include `--json`
-and `--literal`. An option that is not needed, such as `--yes` where nothing asks, is accepted without a warning.
+and `--literal`.
 ]]
 M.COMMON_NOTES = {
+  [[
+An option or argument that would have no effect is a usage error, and the command changes nothing.
+]],
+  [[
+So that wrappers and aliases work, zklua accepts a default from the environment or `rc.lua`, and an option of an alias.
+It also accepts an option that only shapes the output or the exit status, such as `--json`, `--quiet` or `-E`, and one
+whose request is met anyway, such as `--yes` where nothing asks, or `-w` beside `-n`.
+]],
+  [[
+If an option is repeated, its last value is used, unless the values accumulate, as those of `--auth` do. Under the name
+`zkCli.sh`, zklua accepts whatever Apache's does, and zkCli's commands use the first value.
+]],
   [[
 The commands that take `-- COMMAND` reject `--dry-run` as a usage error, even if COMMAND is omitted: `watch`, `lock`,
 `semaphore`, `elect`, `once`, `member`, `register` and `queue`.
 ]],
   [[
-Commands that only read, except `dump`, run as usual with `--dry-run`. So do `cd`, `addauth`, `addWatch`,
-`removewatches`, `printwatches`, `quit` and `page --write`, which warn that it has no effect.
-]],
-  [[
-`redo` warns that `--json`, `--yes` and `--literal` have no effect: they apply only as part of the repeated line.
+Commands that only read, except `dump`, run as usual with `--dry-run`. `cd`, `addauth`, `addWatch`, `removewatches`,
+`printwatches`, `quit` and `page --write` reject it. `redo` repeats a line as it was: `--json` and `--yes` do not
+change it, and `--literal` is rejected.
 ]],
 }
 

@@ -28,9 +28,9 @@ local GOOD = {
   { line = { "-timeout", "1500", "a.lua" }, action = "script", session_timeout = 1.5 },
   { line = { "-r", "a.lua" }, action = "script", readonly = true },
   { line = { "-e", "f()" }, action = "code", code = "f()" },
-  { line = { "-e", "f()", "-e", "g()", "1", "2" }, action = "code", code = "f()\ng()",
+  { line = { "-e", "f()", "-e", "g(...)", "1", "2" }, action = "code", code = "f()\ng(...)",
     args = { "1", "2" } },
-  { line = { "-e", "f()", "-s", "h", "ls" }, action = "code", servers = "h", args = { "ls" } },
+  { line = { "-e", "f(...)", "-s", "h", "ls" }, action = "code", servers = "h", args = { "ls" } },
   { line = {}, action = "console" },
   { line = { "-r" }, action = "console", readonly = true },
   { line = { "--" }, action = "console" },
@@ -104,7 +104,7 @@ describe("the command line", function()
     local plan = assert(read({ "-s", "h", "run", "job", "x", "y" }))
     assert.same({ [-4] = "zklua", [-3] = "-s", [-2] = "h", [-1] = "run", [0] = "job", "x", "y" },
       plan.arguments)
-    assert.equal("-e", assert(read({ "-e", "f()", "x" })).arguments[0])
+    assert.equal("-e", assert(read({ "-e", "f(arg)", "x" })).arguments[0])
   end)
 
   it("names every option in its help", function()

@@ -28,7 +28,7 @@ local CASES = {
   { "create $/acl x world:anyone:r,ip:10.0.0.0/8:cdrwa,digest:u:abc=:rw" }, { "getAcl $/acl" },
   { "get -s $/acl" }, { "create $/x x nonsense", err = USAGE },
   { "create $/empty ''" }, { "get -s $/empty" }, { 'create "$/with blank" "x  y"' },
-  { "get '$/with blank'" }, { "ls -s -R $", err = "ours warns that -s has no effect" },
+  { "get '$/with blank'" }, { "ls -s -R $" },
   { "create -es $/es x" }, { "create $/größe größe" },
   { "get $/größe" }, { "create $/json '{\"a\": [1, 2]}'" }, { "get $/json" }, { "get -sw %/b" },
   { "ls $" }, { "ls -s $" }, { "ls -R $" }, { "ls $/nope" }, { "ls -R $/nope" },

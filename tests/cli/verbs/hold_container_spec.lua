@@ -85,7 +85,7 @@ describe("the parents of a command's recipe #once", function()
       "member %s/a x -- true", "queue put %s x" }) do
       local result = run(line:format("--container --no-container /both"))
       assert.equal(64, result.code)
-      assert.matches("use --container or --no-container, not both", result.stderr, 1, true)
+      assert.matches("--container cannot be used with --no-container", result.stderr, 1, true)
     end
     assert.is_true(is_gone("/both"))
   end)

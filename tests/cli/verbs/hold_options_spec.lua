@@ -107,9 +107,6 @@ describe("a command that holds something #once", function()
     ["lock -n --quiet $P -- no-such-command"] = { 127, "command not found" },
     ["create $P '' world:anyone:r; z lock -n --quiet $P/a -- true"] = { 1, "NOAUTH" },
     ["queue put --dialect kazoo $P x; z queue take -n --quiet $P"] = { 1, "FOREIGN" },
-    ["lock --quiet $P -- true"] = { 64, "--quiet applies only with --nonblock or --wait" },
-    ["queue take --quiet $P"] = { 64, "--quiet applies only to `queue take` with --nonblock or --wait" },
-    ["queue put -w 1 --quiet $P x"] = { 64, "--quiet applies only to `queue take`" },
   }) do
     it("prints the error of " .. line, function()
       local result = sh("z " .. line)

@@ -1,5 +1,6 @@
--- Arguments and options that have no effect cause one warning, or a usage error. Ordinary uses cause neither.
+-- An argument or option that has no effect is a usage error, except for those that wrappers and aliases need.
 local desks = require "support.shell"
+local files = require "support.file"
 local program = require "support.program"
 local uv = require "luv"
 local verbs = require "zklua.cli.verbs"
@@ -9,21 +10,7 @@ local unpack = table.unpack or unpack
 
 local ZKLUA = program.zklua()
 
-local function warnings_in(text)
-  local list = {}
-  for line in text:gmatch("[^\n]+") do
-    list[#list + 1] = line:match("warning: (.*)") or line:match("ignored extra arguments.*")
-  end
-  return list
-end
-
-local function assert_one_warning(expected, text)
-  local list = warnings_in(text)
-  assert.equal(1, #list, text)
-  assert.matches(expected, list[1], 1, true)
-end
-
--- Each row is a line, with what has no effect in brackets, and its warning. The line must do the same without that.
+-- Returns a line with and without the parts in brackets.
 local function variants(line)
   return (line:gsub("[][]", "")), (line:gsub("%b[]", ""))
 end
@@ -46,107 +33,124 @@ describe("in a command #once", function()
     return outcome, said, message
   end
 
+  local COMPAT, ZKCLI = { compat = true }, { zkcli = true, compat = true }
+  local SEPARATOR = "to run a program, put -- before it"
+
   for _, row in ipairs({
-    { "queue retry [-d 1h] /q", "queue: --delay has no effect: it applies only to `queue put`" },
-    { "queue retry [-p 1] /q", "--priority has no effect" },
-    { "queue retry --all /q [name]", "the argument DATA has no effect" },
-    { "queue retry --all /q [-- name]", "the text after -- has no effect" },
-    { "queue failed /q [name]", "the argument DATA has no effect" },
-    { "queue failed /q [-- cat]", "the text after -- has no effect" },
-    { "queue take /q [cat]", "the argument DATA has no effect" },
-    { "queue take [--delay 1h] /q", "--delay has no effect" },
-    { "queue take [-p 1] /q", "--priority has no effect" },
-    { "queue take [-t 3] /q", "--tries has no effect: it applies only to `queue take PATH -- COMMAND`" },
-    { "queue take -n [-w 60] /q", "--wait limits only the time to connect with --nonblock" },
-    { "queue put [--tries 3] /q x", "--tries has no effect" },
-    { "queue put [-n] /q x", "--nonblock has no effect" },
-    { "queue put [-w 60] /q x", "--wait limits only the time to connect: it applies only to `queue take`" },
-    { "queue put [-a] /q x", "--all has no effect" },
-    { "queue put /q x [-- y]", "the text after -- has no effect" },
-    { "get -b [-x] /a/b", "get: --hex has no effect with --base64" },
-    { "get -x [--as text] /a/b", "--as has no effect with --hex" },
-    { "get --json [-b] /a/b", "--base64 has no effect with --json" },
-    { "get [-x] /a/b", "--hex has no effect with --json", { json = true } },
-    { "get [--as json] /a/b", "--as has no effect: it applies only without --compat", { compat = true } },
-    { "get [-w] /a/b", "--watch has no effect", { compat = true } },
-    { "ls [-w] /a", "--watch has no effect", { compat = true } },
-    { "stat [-w] /none", "--watch has no effect", { compat = true } },
-    { "config [-w]", "--watch has no effect", { compat = true } },
-    { "config --json [-c]", "--connect has no effect with --json" },
-    { "ls -R [-s] /a", "--stat has no effect with --recursive" },
-    { "setAcl -R [-s] /a open", "--stat has no effect", { compat = true } },
-    { "show --at never -b [-x] /a", "--hex has no effect with --base64" },
-    { "show --at never --json [--as text] /a", "--as has no effect with --json" },
-    { "cp [-A] @/none/a @/none/b", "--no-acl has no effect: it applies only if FROM or TO is on a server" },
-    { "top -o none -n 1 [-d 5]", "--delay has no effect with --times 1" },
-    { "top -o none [-d 0]", "--delay below 1 s has no effect" },
-    { "doctor --data /none [zk1:2181]", "the argument WHERE has no effect with --data" },
-    { "doctor /none [--skip disc]", '--skip "disc" has no effect' },
-    { "removewatches -c [-d] /a", "--data has no effect with --children" },
-    { "removewatches -p [-a] /a", "--any has no effect with --persistent" },
-    { "page --write [--dry-run]", "--dry-run has no effect with --write" },
-    { "page [-s a:1] --server b:1", "--servers is given more than once" },
-    { "queue failed [-a] /q", "--all has no effect" },
-    { "redo [--yes] 1", "--yes has no effect" },
-    { "locks --break [-w] /a", "locks: --watch has no effect with --break" },
-    { "elections --break [-l] /a", "elections: --long has no effect with --break" },
-    { "cd [--dry-run] /a", "--dry-run has no effect" },
-    { "addauth [--dry-run] digest a:b", "--dry-run has no effect" },
-    { "addWatch [--dry-run] /a", "--dry-run has no effect", { interactive = true } },
-    { "removewatches [--dry-run] /a", "--dry-run has no effect" },
-    { "printwatches [--dry-run] off", "--dry-run has no effect" },
-    { "quit [--dry-run]", "--dry-run has no effect" },
-    { "find [-n a] --name=b /a", "find: --name is given more than once; only the last value is used" },
-    { "set [-v 7] /a/b new -v 0", "--version is given more than once" },
-    { "every -n 1 1 tree [-L 0] -L 1 /a", "tree: --depth is given more than once" },
-    { "set -v 0 [-v 7] /a/b new", "only the first value is used", { zkcli = true, compat = true } },
-    { "getAcl /a [/b]", "ignored extra arguments, as Apache's zkCli does: /b;", { zkcli = true, compat = true } },
-    { "get /a/b [/c]", "does: /c;", { zkcli = true, compat = true } },
-    { "addauth digest a:b [secret]", "does: ...;", { zkcli = true, compat = true } },
+    { "queue take /q cat", "queue: the argument DATA applies only to `queue put`, `remove`, `retry` and `discard`; "
+      .. SEPARATOR .. ": queue take PATH -- COMMAND" },
+    { "queue take -a -n --tries 3 /q ./send.sh", SEPARATOR },
+    { "queue take /q a -- cat", "the argument DATA applies only" },
+    { "queue take -a -n /q --", "missing the command to run after --" },
+    { "watch -i /a --", "missing the command to run after --" },
+    { "watch /a ./reload.sh", SEPARATOR },
+    { "once /job ./report.sh", SEPARATOR },
+    { "register web h:80 ./server", SEPARATOR },
+    { "lock /l ./report.sh", "put it after --" },
+    { "queue retry -d 1h /q", "queue: --delay applies only to `queue put`; remove it" },
+    { "queue retry -p 1 /q", "--priority applies only" },
+    { "queue retry --all /q name", "name the dead letters or use --all, not both" },
+    { "queue retry --all /q -- name", "name the dead letters or use --all, not both" },
+    { "queue failed /q name", "the argument DATA applies only" },
+    { "queue failed /q -- cat", "the text after -- applies only" },
+    { "queue take --delay 1h /q", "--delay applies only" },
+    { "queue take -np1 /q", "--priority applies only" },
+    { "queue take -t 3 /q", "--tries applies only to `queue take PATH -- COMMAND`" },
+    { "queue take --drain 1 /q", "--drain applies only" },
+    { "queue put --tries 3 /q x", "--tries applies only" },
+    { "queue put -a /q x", "--all applies only" },
+    { "queue put /q x -- y", "put all items before --, or all after it" },
+    { "queue discard --all -d 5 /q", "--delay applies only" },
+    { "queue peek -p 1 /q", "unknown action" },
+    { "once --status -e 1h /job", "once: --every cannot be used with --status; remove one of them" },
+    { "once --status --no-container /job", "--no-container cannot be used with --status" },
+    { "once --status /job -- true", "the text after -- applies only without --status" },
+    { "once --list --force", "--force cannot be used with --list" },
+    { "watch -i /a", "--initial applies only with a command after --" },
+    { "get -w /a/b", "--watch applies only without --compat", COMPAT },
+    { "ls -w /a", "--watch applies only", COMPAT },
+    { "stat -w /a", "--watch applies only", COMPAT },
+    { "config -w", "--watch applies only", COMPAT },
+    { "cp -A @/none/a @/none/b", "--no-acl applies only if FROM or TO is on a server" },
+    { "top -d 0", "invalid --delay 0: expected at least 1" },
+    { "every 0 pwd", 'invalid TIME "0": expected at least 100ms' },
+    { "doctor --data /none zk1:2181", "the argument WHERE cannot be used with --data" },
+    { "doctor /none --skip disc", 'invalid --skip "disc"' },
+    { "removewatches -c -d /a", "--data cannot be used with --children" },
+    { "removewatches -p -a /a", "--any cannot be used with --persistent" },
+    { "page --write --dry-run", "--dry-run cannot be used with --write" },
+    { "redo --literal 1", "--literal applies only as part of the repeated line" },
+    { "locks --break -w /a", "locks: --watch cannot be used with --break" },
+    { "cd --dry-run /a", "--dry-run applies only to commands that write" },
+    { "addauth --dry-run digest a:b", "--dry-run applies only" },
+    { "addWatch --dry-run /a", "--dry-run applies only", { interactive = true } },
+    { "removewatches --dry-run /a", "--dry-run applies only" },
+    { "printwatches --dry-run off", "--dry-run applies only" },
+    { "quit --dry-run", "--dry-run applies only" },
+    { "set --acl read /a/b x", "set: --acl requires --create" },
+    { "set --acl read /a/b x", "set: --acl requires --create", ZKCLI },
+    { "wait --exact /a", "wait: --exact requires --value" },
+    { "register --dialect spring --scheme tri web h:80", "register: --scheme requires --dialect dubbo" },
   }) do
-    it("warns of " .. row[1], function()
-      local with, without = variants(row[1])
-      local outcome, said = run(with, row[3])
-      assert_one_warning(row[2], said)
-      local expected, quiet = run(without, row[3])
-      assert.same({ expected, {} }, { outcome, warnings_in(quiet) })
-    end)
-  end
-
-  for line, expected in pairs({
-    ["queue discard --all -d 5 /q"] = "queue: --delay applies only to `queue put`",
-    ["queue put --id a --id b /q x"] = "queue: --id may be given only once",
-    ["queue take --drain 1 /q"] = "queue: --drain applies only to `queue take PATH -- COMMAND`",
-    ["queue peek -p 1 /q"] = "unknown action",
-    ["set --acl read /a/b x"] = "set: --acl requires --create",
-    ["wait --exact /a"] = "wait: --exact requires --value",
-    ["register --dialect spring --scheme tri web h:80"] = "register: --scheme requires --dialect dubbo",
-  }) do
-    it("rejects " .. line, function()
-      local outcome, said, message = run(line)
+    it("rejects " .. row[1] .. (row[3] == ZKCLI and " as zkCli.sh" or ""), function()
+      local outcome, said, message = run(row[1], row[3])
       assert.same({ "USAGE", "text", 2, 1, "" }, { outcome.code, outcome.data, outcome.ready, outcome.dead, said })
-      assert.matches(expected, message, 1, true)
+      assert.matches(row[2], message, 1, true)
     end)
   end
 
-  it("is silent about ordinary uses, and about requests that are met anyway", function()
-    for _, line in ipairs({ "queue put -p 1 -d 5 --container /q x", "queue take -a -n /q", "queue take -w 5 /q",
-      "queue failed --container /q", "queue retry --all --yes /q", "queue discard --all /q",
-      "get -s --json --literal --dry-run /a/b", "ls -s -s /a", "tree -L 1 --depth 1 /a", "delete --yes --json /a/b",
-      "set -c --acl open /a/c x", "wait --exact -v text /a/b", "sync /a", "cp -A /a /c", "config -s" }) do
-      local outcome, said = run(line)
-      assert.same({ "" }, { said, outcome.code }, line)
-    end
-    assert.equal("", select(2, run("doctor /none --skip start,certificate,coverage,majority,sequences,returns")))
+  -- Each line must do and print the same with and without the parts in brackets. The last field is its error code.
+  for _, row in ipairs({
+    { "queue take -n [-w 60] /q" }, { "queue take [--quiet] /q" }, { "queue put [-n -w 60 --quiet] /q x" },
+    { "queue failed [-a --container] /q" }, { "queue retry [--all --yes] /q" }, { "queue put [--id a] --id b /q x" },
+    { "once --status [-n -w 1 -E 3 --quiet] /job" }, { "once --list [-w 1]" },
+    { "get -b [-x] /a/b" }, { "get -x [--as text] /a/b" }, { "get --json [-b] /a/b" },
+    { "get [-x] /a/b", { json = true } }, { "get [--as json] /a/b", COMPAT }, { "get /a/b [watch]", COMPAT },
+    { "get [--literal --dry-run] /a/b" }, { "config --json [-c]" }, { "ls -R [-s] /a" }, { "ls -s [-s] /a" },
+    { "setAcl -R [-s] /a open", COMPAT }, { "elections --break [-l] /a", nil, "EMPTY" },
+    { "find [-n a] --name=b /a" }, { "set [-v 7] /a/b new -v 0" }, { "every -n 1 1 tree [-L 0] -L 1 /a" },
+    { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "getAcl /a [/b]", ZKCLI }, { "get /a/b [/c]", ZKCLI },
+    { "addauth digest a:b [secret]", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
+  }) do
+    it("accepts " .. row[1], function()
+      local with, without = variants(row[1])
+      local outcome, said = run(with, row[2])
+      assert.same({ run(without, row[2]) }, { outcome, said, (select(3, run(with, row[2]))) })
+      assert.equal(row[3], outcome.code)
+    end)
+  end
+
+  it("knows the checks of `doctor` that are not in its lists", function()
+    local _, _, message = run("doctor /none --skip start,certificate,coverage,majority,sequences,returns")
+    assert.not_matches("--skip", message, 1, true)
   end)
 
-  it("lets a line override the options of an alias", function()
-    local function find(name)
-      local verb, real, before = verbs.find(name)
-      return verb, real, name == "tree" and { "-L", "0" } or before
+  describe("with an alias", function()
+    -- Runs `line`, whose command is an alias that has the words `defaults`.
+    local function run_alias(defaults, line)
+      local function find(name)
+        local verb, real, before = verbs.find(name == "alias" and defaults:match("%S+") or name)
+        return verb, real, name == "alias" and words.texts(defaults:match(" .*")) or before
+      end
+      return run("alias " .. line, { find = find })
     end
-    local outcome, said = run("tree -L 1 /a", { find = find })
-    assert.same({ "/a\n  b\n", "" }, { outcome.out, said })
+
+    for _, row in ipairs({
+      { "tree -L 0", "-L 1 /a", "tree -L 1 /a" },
+      { "queue -at3 --backoff 1 --max-backoff 2", "put /q x", "queue put /q x" },
+      { "queue --container", "put --no-container /q x", "queue put /q x" },
+      { "set --acl read", "/a/b new", "set /a/b new" },
+      { "once -e 1h --force", "--list", "once --list" },
+    }) do
+      it(("ignores the options of `%s` that have no effect in `%s`"):format(row[1], row[2]), function()
+        assert.same({ run(row[3]) }, { run_alias(row[1], row[2]) })
+      end)
+    end
+
+    it("rejects such an option if it is also typed, and an argument of the alias", function()
+      assert.matches("--tries applies only", select(3, run_alias("queue -t 3", "put -t 5 /q x")), 1, true)
+      assert.matches(SEPARATOR, select(3, run_alias("queue take /q ./send.sh", "-a -n")), 1, true)
+    end)
   end)
 end)
 
@@ -170,45 +174,46 @@ describe("the executable #once", function()
   end
 
   for _, row in ipairs({
-    { "lock [-E 3] /l -- echo ran", "lock: --conflict-exit-code has no effect: it applies only with --nonblock" },
-    { "semaphore -n [-w 60] /s 2 -- echo ran", "--wait limits only the time to connect with --nonblock" },
-    { "[--readonly] -e 'print(1)'", "--readonly has no effect on Lua code: it applies only to commands" },
-    { "[--json] -", "--json has no effect on Lua code", "print(1)" },
-    { "[--compat] -", "--compat has no effect on Lua code", "print(1)" },
-    { "[-timeout 9000] -timeout 8000 ls /zookeeper", "-timeout is given more than once" },
-    { "[--request-max 2M] ls --request-max 3M /zookeeper", "--request-max is given more than once" },
-    { "[-n] -e 'print(1)'", "-n has no effect on Lua code" },
-    { "-e 'print(1)' [job.lua]", "the arguments after -e CODE have no effect" },
+    { "lock [-E 3 --quiet] /l -- echo ran" }, { "semaphore -n [-w 60] /s 2 -- echo ran" },
+    { "[--json --compat -n] -", "print(1)" }, { "[--readonly] -e 'print(1)'" },
+    { "[-timeout 9000] -timeout 8000 ls /zookeeper" }, { "[--request-max 2M] ls --request-max 3M /zookeeper" },
   }) do
-    it("warns of " .. row[1] .. (row[1]:find("^lock") and "" or " #heavy"), function()
+    it("accepts " .. row[1] .. (row[1]:find("^lock") and "" or " #heavy"), function()
       local with, without = variants(row[1])
-      local result, expected = run(with, row[3]), run(without, row[3])
-      assert_one_warning(row[2], result.stderr)
-      assert.same({ 0, 0, expected.stdout, "" }, { result.code, expected.code, result.stdout, expected.stderr })
+      local result, expected = run(with, row[2]), run(without, row[2])
+      assert.same({ 0, expected.stdout, "" }, { result.code, result.stdout, result.stderr })
     end)
   end
 
-  it("warns of a pause of `every` that is below the minimum", function()
-    local result = run("every -n 2 0 pwd")
-    assert.equal("/\n/\n", result.stdout)
-    assert_one_warning("TIME below 0.1 s has no effect", result.stderr)
+  it("leaves the items in the queue if the -- before a worker's program is missing", function()
+    assert.equal(0, run("queue put /mail one two three").code)
+    local result = run("queue take -a -n --tries 3 /mail ./send.sh")
+    assert.same({ 64, "" }, { result.code, result.stdout })
+    assert.matches("put -- before it", result.stderr, 1, true)
+    assert.equal("one\ntwo\nthree\n", run("queue take -a -n /mail").stdout)
   end)
 
-  it("warns of a second -s, and uses it", function()
+  it("rejects a line before it connects", function()
+    local result = program.run({ ZKLUA, "-s", "local:" .. folder .. "/unused", "queue", "take", "/q", "cat" })
+    assert.same({ 64 }, { result.code, (uv.fs_stat(folder .. "/unused")) })
+  end)
+
+  it("rejects arguments that the code of -e cannot read", function()
+    local result = run("-e 'print(1)' job.lua")
+    assert.same({ 2, "" }, { result.code, result.stdout })
+    assert.matches("the arguments after -e CODE are not run", result.stderr, 1, true)
+  end)
+
+  it("uses the last -s", function()
     local result = program.run({ ZKLUA, "-s", "memory:", "-server", address, "create", "/second" })
-    assert_one_warning("-server is given more than once", result.stderr)
-    assert.equal(0, run("get /second").code)
+    assert.same({ "", 0 }, { result.stderr, run("get /second").code })
   end)
 
-  it("warns of the options that zkCli.sh skips", function()
+  it("accepts the options that zkCli.sh skips", function()
     assert(uv.fs_symlink(assert(uv.fs_realpath(ZKLUA)), folder .. "/zkCli.sh"))
-    local function zkcli(line)
-      return program.run({ folder .. "/zkCli.sh", "-server", address, unpack(words.texts(line)) })
-    end
-    assert_one_warning("-client-configuration has no effect", zkcli("-client-configuration x ls /").stderr)
-    assert_one_warning("--auth has no effect: zkCli.sh has no such option", zkcli("--auth=a:b ls /").stderr)
-    assert.equal("", zkcli("-waitforconnection ls -w /").stderr)
-    assert_one_warning("--dry-run has no effect", zkcli("--dry-run ls /").stderr)
+    local result = program.run({ folder .. "/zkCli.sh", "-server", address, "-client-configuration", "x", "-unknown",
+      "-waitforconnection", "ls", "-w", "/zookeeper" })
+    assert.same({ 0, "[config, quota]\n", "" }, { result.code, result.stdout, result.stderr })
   end)
 
   it("is silent about options that Lua code obeys", function()
@@ -216,14 +221,18 @@ describe("the executable #once", function()
     assert.same({ "12", "" }, { result.stdout, result.stderr })
   end)
 
-  it("warns once of a line whose command runs in a second process", function()
-    local result = run("", "lock -E 3 /l -- echo ran\n")
-    assert.equal("ran\n", result.stdout)
-    assert_one_warning("--conflict-exit-code has no effect", result.stderr)
+  it("does not pass an alias's option that has no effect to the process that runs the command", function()
+    assert(os.execute("mkdir " .. folder .. "/zklua"))
+    files.write(folder .. "/zklua/rc.lua", 'aliases = { job = "once --container --max-backoff 5 -e 1h" }')
+    local result = program.run({ ZKLUA, "-s", address }, { env = { XDG_CONFIG_HOME = folder },
+      stdin = ("job --no-container -t 2 /job -- echo ran -t\n"):rep(2) })
+    assert.same({ 0, "ran -t\n", "" }, { result.code, result.stdout, result.stderr })
   end)
 
-  it("warns of the options of `history` where it lists input lines", function()
-    assert_one_warning("--last has no effect: it applies only to `history PATH`", run("", "history -n 3\n").stderr)
+  it("rejects the options of `history PATH` where it lists input lines", function()
+    local result = run("", "history -n 3\n")
+    assert.equal(2, result.code)
+    assert.matches("line 1: history: --last applies only to `history PATH`", result.stderr, 1, true)
   end)
 
   it("writes nothing in a dry run of redo, close or connect", function()
@@ -235,11 +244,11 @@ describe("the executable #once", function()
     assert.same({ "would run create /r\n", false }, { desk.said, (desk.client:exists("/r")) })
   end)
 
-  it("warns if `page` names other servers than -s", function()
+  it("lets `page` name other servers than -s", function()
     local page = program.start({ ZKLUA, "-s", "memory:", "page", "-n", "-s", address })
     page:says("http://")
     page:kill("sigterm")
-    assert_one_warning("-s before the command has no effect with --servers", page:finish().stderr)
+    assert.not_matches("warning", page:finish().stderr)
   end)
 
   for _, row in ipairs({
@@ -257,7 +266,7 @@ describe("the executable #once", function()
       started:kill("sigterm")
       local result = started:finish()
       local said = result.stderr:gsub("[^\n]*%d%d:%d%d:%d%d[^\n]*", "") -- without the log
-      assert.same({ 0, row[2] and 1 or 0 }, { result.code, #warnings_in(said) }, said)
+      assert.same({ 0, row[2] and 1 or 0 }, { result.code, select(2, said:gsub("warning: ", "")) }, said)
       assert.matches(row[2] or "", said, 1, true)
     end)
   end

@@ -128,7 +128,7 @@ describe("zklua once #once", function()
 
     it("behaves as lock does, also in piped commands and with global options #heavy", function()
       for _, line in ipairs({ "z --json @ -n -- true", "z @ --json -n --quiet -- true", "z --compat @ -n -- true",
-        "z @ -n -w 1h --quiet -- true", "z @ -n -E 256 -- true", "z @ --quiet -- true", "z @ -w soon -- true",
+        "z @ -n -w 1h --quiet -- true", "z @ -n -E 256 -- true", "z @ -w soon -- true",
         'echo "@ -n --quiet -- true" | z ', 'echo "@ -w 0 -E 9 --quiet -- true" | z ' }) do
         local results = {}
         for i, words in ipairs({ "lock $P/lock", "once $P" }) do
@@ -212,29 +212,11 @@ describe("zklua once #once", function()
     expect("z create -p $P >/dev/null 2>&1; z once --list $P", 0, "", "zklua: no jobs found at or below P\n")
   end)
 
-  it("warns about the released options that --status ignores", function()
-    local warnings = ""
-    for _, name in ipairs({ "--every", "--tries", "--no-container" }) do
-      warnings = warnings .. ("zklua: warning: once: %s has no effect with --status\n"):format(name)
-    end
-    warnings = warnings .. "zklua: warning: once: the text after -- has no effect: it applies only without --status "
-      .. "and --list\n"
-    expect("z once $P -- true; z once -s $P -e 1h -t 2 --no-container -- echo never >/dev/null", 0, "", warnings)
-  end)
-
   it("rejects meaningless options #heavy", function()
     for line, message in pairs({
       ["-- true"] = "missing argument 'PATH'",
-      ["--list --status $P"] = "--list cannot be used with --status",
-      ["--list -e 1h"] = "--every cannot be used with --list",
-      ["--list -- true"] = "the text after -- applies only without --status and --list",
-      ["--status --force $P"] = "--force cannot be used with --status",
-      ["--status -n $P"] = "--nonblock cannot be used with --status",
-      ["--status -w 1 $P"] = "--wait cannot be used with --status",
-      ["--status -E 1 $P"] = "--conflict-exit-code applies only with --nonblock or --wait",
-      ["--status --quiet $P"] = "--quiet applies only with --nonblock or --wait",
-      ["--list -n"] = "--nonblock cannot be used with --list",
-      ["--list -w 1"] = "--wait cannot be used with --list",
+      ["--list --status $P"] = "--list cannot be used with --status; remove one of them",
+      ["--list -- true"] = "the text after -- applies only without --status and --list; remove it",
       ["$P --timeout 0 -- true"] = "--timeout must be greater than 0",
       ["$P --max-backoff 1 -- true"] = "--max-backoff requires --backoff",
       ["$P --backoff 2 --max-backoff 1 -- true"] = "--max-backoff (1 s) must be at least --backoff (2 s)",

@@ -114,8 +114,8 @@ describe("zklua queue #once", function()
       end)
     end
 
-    it("retries all of them with --all, as in 0.5, and warns that it ignores a name", function()
-      assert.matches("DATA has no effect", select(2, run(0, "retry --all /q", letters[1].path)), 1, true)
+    it("retries all of them with --all", function()
+      run(0, "retry --all /q")
       assert.equal("", dead())
     end)
 
@@ -146,14 +146,13 @@ describe("zklua queue #once", function()
     assert.equal("c1 ", remaining())
   end)
 
-  it("adds the words after -- as they are, unless DATA precedes them #heavy", function()
+  it("adds the words after -- as they are #heavy", function()
     local words = { "-v", "", "-", "@file", "@@x", "--", "--help", "two words" }
     run(0, "put /q --", (table.unpack or unpack)(words))
     run(0, "put --id x /q -- -x")
     run(75, "put --id x /q -- y")
     run(64, "put --id z /q -- y z")
-    assert.matches("after -- has no effect", select(2, run(0, "put /q a -- b")), 1, true)
-    assert.equal(table.concat(words, "1 ") .. "1 -x1 a1 ", remaining())
+    assert.equal(table.concat(words, "1 ") .. "1 -x1 ", remaining())
   end)
 
   it("removes waiting and delayed items by name, path or id, and refuses a running one", function()

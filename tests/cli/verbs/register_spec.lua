@@ -89,7 +89,7 @@ describe("register #once", function()
   it("registers an address with its weight and metadata until a signal arrives", function()
     patience.despite_pauses(function()
       local one = start({ "register", "web", "[0::1]:80", "--path", "/other", "--weight", "8",
-        "--meta", "zone=a", "--meta", 'note=x="y z"' })
+        "--meta", "zone=replaced", "--meta", "zone=a", "--meta", 'note=x="y z"' })
       one:says("registered", "stderr")
       local found = instance("/other")
       assert.same({ "[::1]:80", "::1", 80, 8 }, { found.id, found.address, found.port, found.weight })
@@ -160,7 +160,6 @@ describe("register #once", function()
       { "invalid --weight", "web", "h:80", "--weight", "-1" },
       { "expected KEY=VALUE", "web", "h:80", "--meta", "zone" },
       { "use --weight", "web", "h:80", "--meta", "weight=1" },
-      { "given twice", "web", "h:80", "--meta", "a=1", "--meta", "a=2" },
       { "UTF-8", "web", "h:80", "--meta", "a=\255" },
       { 'cannot contain "&"', "web", "h:80", "--dialect", "dubbo", "--meta", "a=1&b=2" },
       { "requires --dialect dubbo", "web", "h:80", "--scheme", "tri" },

@@ -78,17 +78,6 @@ describe("a slip #once", function()
     assert.equal("app\nzookeeper\n", run("ls", "/").stdout)
   end)
 
-  it("in what watch is to do is told, and not passed over", function()
-    for _, case in ipairs({
-      { 2, "watch: -i requires a command after --", "-R", "-i", "/app" },
-      { 2, "watch: -i requires a command after --", "-i", "/app" },
-    }) do
-      local result = program.run({ "timeout", "50", ZKLUA, "-s", address, "watch",
-        (table.unpack or unpack)(case, 3) })
-      assert.same({ case[1], "zklua: " .. case[2] .. "\n" }, { result.code, result.stderr })
-    end
-  end)
-
   it("that would delete everything is asked about, however little there is", function()
     local result = run("deleteall", "/")
     assert.equal(2, result.code)

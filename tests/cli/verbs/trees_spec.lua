@@ -107,7 +107,7 @@ describe("verbs for trees", function()
     local began = zk.now()
     check({ { "every -n 3 100ms get /a", "1\n1\n1\n" } })
     assert.is_true(zk.now() - began >= 0.2) -- nobody floods a server
-    assert.equal("NONODE", select(3, desk:run("every --times=2 1ms get /none")))
+    assert.equal("NONODE", select(3, desk:run("every --times=2 100ms get /none")))
     assert.truthy(desk.said:find("NONODE"))
   end)
 

@@ -281,7 +281,7 @@ print(sorted((n, os.getxattr("etc/app.conf", n)) for n in os.listxattr("etc/app.
 
   for message, line in pairs({
     ["cannot be used with --recursive"] = { "watch", "-R", "--output", FILE, "/config" },
-    ["-i requires a command"] = { "watch", "-i", "--output", FILE, "/config" },
+    ["--initial applies only with a command"] = { "watch", "-i", "--output", FILE, "/config" },
     ["does not support --dry-run"] = { "watch", "--dry-run", "--output", FILE, "/config" },
     ["missing the command"] = { "watch", "--output", FILE, "/config", "--" },
     ["requires the name of a regular file"] = { "watch", "--output", "-", "/config" },

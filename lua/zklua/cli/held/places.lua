@@ -101,7 +101,7 @@ function M.new(client, kinds)
   local rules = {}
   for _, list in ipairs({ kinds.once and JOBS or {}, client.runtime.layouts, MORE, programs, layouts.known }) do
     for _, layout in ipairs(list) do
-      rules[#rules + 1] = rule_of(layout) or nil
+      rules[#rules + 1] = rule_of(layout)
     end
   end
   return setmetatable({ prefix = client:resolve("/"):gsub("/$", ""), kinds = kinds, rules = rules, found = {},

@@ -28,7 +28,7 @@ or a Lua program, which loads the library with `require "zklua"`. SCRIPT is a fi
   --auth ID     authenticate as digest:USER:PASSWORD, or read that from @FILE (env: ZKLUA_AUTH)
   --request-max SIZE  largest request to send, such as 8M (default 1048575 bytes; env: ZKLUA_REQUEST_MAX);
                 the servers' jute.maxbuffer must allow it
-  --readonly    reject commands that write
+  --readonly    reject writes, in every client of this process: of commands, scripts and the console
   --literal     take paths literally: no wildcards and no backslash escapes
   -n            do not print a trailing newline
   --help        print this help
@@ -65,25 +65,11 @@ status, and use 1, 2, and 64 and above for their own failures (see `zklua help l
 ---@field zkcli boolean|nil  the program is called zkCli.sh
 ---@field literal boolean|nil  paths have no wildcards
 ---@field no_newline boolean|nil
----@field warnings string[]|nil  about options that have no effect
 ---@field arguments table<integer, string>  as a program's `arg`: 0 is its name, below are ours
 
 -- Options by the name they are written with: what each does to the plan, given its value.
 -- `nil, message` refuses the value.
 local VALUED = {}
-
-local function add_warning(plan, text)
-  plan.warnings = plan.warnings or {}
-  for _, known in ipairs(plan.warnings) do
-    if known == text then
-      return
-    end
-  end
-  plan.warnings[#plan.warnings + 1] = text
-end
-
--- The options of which only the last value counts, and their fields in the plan.
-local SINGLE = { ["-s"] = "servers", ["-timeout"] = "session_timeout", ["--request-max"] = "request_max" }
 
 VALUED["-s"] = function(plan, value)
   if value == "" then
@@ -138,13 +124,8 @@ local JOINED = { ["--server"] = true, ["--request-max"] = true }
 -- Has the option words[i] take the word behind it: true, or nil and what is wrong.
 local function read_value(plan, words, i)
   local ok, message = nil, "requires a value"
-  local field = SINGLE[VALUED[words[i]] == VALUED["-s"] and "-s" or words[i]]
-  local before = field and plan[field]
   if words[i + 1] then
     ok, message = VALUED[words[i]](plan, words[i + 1])
-  end
-  if before and before ~= plan[field] then
-    add_warning(plan, words[i] .. " is given more than once; only the last value is used")
   end
   return ok, not ok and words[i] .. " " .. message or nil
 end
@@ -245,12 +226,9 @@ local function read_as_zkcli(words)
       end
       i = i + 1
     elseif option == "-client-configuration" then
-      add_warning(plan, option .. " has no effect: zklua does not read that file; use -server tls:HOST:PORT for TLS")
       i = i + 1
     elseif PLAIN[option] then
       PLAIN[option](plan)
-    elseif option ~= "-waitforconnection" and option ~= "--" then -- a command always waits
-      add_warning(plan, option:match("^[^=:]*") .. " has no effect: zkCli.sh has no such option")
     end
     i = i + 1
   end
@@ -260,6 +238,20 @@ local function read_as_zkcli(words)
   end
   plan.words, plan.own_words = { unpack(words, i) }, i - 1
   return plan
+end
+
+-- Code without any of these cannot read its arguments, or load other code that does.
+local READS_ARGUMENTS = { "arg", "...", "require", "dofile", "load", "_G", "_ENV", "debug" }
+
+---@param code string
+---@return boolean
+local function may_read_arguments(code)
+  for _, text in ipairs(READS_ARGUMENTS) do
+    if code:find(text, 1, true) then
+      return true
+    end
+  end
+  return false
 end
 
 --- Reads `words`, where words[0] is the name we were called by.
@@ -281,7 +273,9 @@ function command_line.read(words)
 
   local word = words[first]
   plan.own_words = first - 1
-  if plan.code then
+  if plan.code and word and not may_read_arguments(plan.code) then
+    return nil, "the arguments after -e CODE are not run, and CODE does not read `arg`; remove them or -e CODE"
+  elseif plan.code then
     plan.action = "code"
     plan.arguments = shift(words, first - 1)
     plan.arguments[0] = "-e"

@@ -546,14 +546,12 @@ function Shell:run(words)
   elseif verb.command and (self.dry_run or args.dry_run) then
     return nil, ("%s does not support --dry-run: its effects cannot be predicted"):format(name), "USAGE"
   end
-  local warnings
-  warnings, problem = no_effect.check(self, name, verb, args, before)
-  if not warnings then
+  if no_effect.remove_defaults(self, verb, args, args.is_zkclis and {} or { unpack(words, 2) }) then
+    rest = verbs.words_of(verb, args) -- a second process may parse them again
+  end
+  problem = no_effect.problem(self, name, verb, args)
+  if problem then
     return nil, problem, "USAGE"
-  elseif warnings[1] and not no_effect.is_delegated(self, verb, args) then
-    for _, warning in ipairs(warnings) do
-      self:warn(warning)
-    end
   end
   -- What holds for this run alone: a verb can run others, and several can run at a time.
   local root = self.root

@@ -8,7 +8,7 @@
 ---   options    { { "-s --stat", "also the stat" }, { "-v --version N", "..." }, ... }. With
 ---              `repeatable = true` an option can be given several times, and its field of `args` is a list.
 ---              `choices` lists the values that completion offers for it. `range = { least = 0, most = 255 }`
----              makes any other N a usage error, where the option has an effect; either bound is optional
+---              makes any other N a usage error; either bound is optional
 ---   common     optional: those of M.COMMON that may have no effect, as { { "--dry-run", only = ... }, ... }
 ---   details    more about it, with examples, for `help VERB`
 ---   writes     true: it changes what is on the servers, and --readonly refuses it; or function(args)
@@ -19,7 +19,6 @@
 ---   command_only  optional: as `only` below, for those words
 ---   command_is_data  optional: function(args), true where those words are appended to `args.data` instead; then
 ---              `args.is_verbatim` is true
----   strict     optional: function(args), true for a use that no release accepted; as `strict` below, for all options
 ---   status     optional: function(words) that gives { CODE = exit status } where it is another than
 ---              status.lua has
 ---   words      optional: function(words, verb) that gives back what an old way of writing means
@@ -34,15 +33,13 @@
 ---              `sh.screen` knows how wide it is there, and paints
 ---   compat     the same as zkCli prints it, where that is another text
 ---
---- Nothing is ignored in silence. An argument or option that can be without effect declares when, and no_effect.lua
---- prints a warning before `run`, as it does for an option that is given twice with different values. A request that
---- is met anyway, such as --yes where nothing asks, needs no declaration.
+--- An argument or option that can be without effect declares when, and no_effect.lua then reports a usage error before
+--- `run`. An option needs no declaration if it only shapes the output or the exit status, or if its request is met
+--- anyway, such as --yes where nothing asks. Of a repeated option, the last value is used.
 ---
 ---   only           { "to `queue put`", function(args, sh) }: where it has an effect
----   overridden_by  { "--base64", "--json" }: the options that take precedence over it
----   otherwise      what it still does in those cases, instead of "has no effect"
----   strict         true: those cases are usage errors. Set it on every new option
----   requires       "--check" or "--dialect dubbo": without that, it is a usage error
+---   overridden_by  { "--status", "--list" }: the options with which it has none
+---   requires       "--check" or "--dialect dubbo": the option without which it has none
 local argparse = require "argparse"
 local words = require "zklua.cli.shell.words"
 
@@ -106,6 +103,14 @@ local function names_of(option)
 end
 M.names_of = names_of
 
+--- Returns the name from which an option gets its key in `args`: the first long one.
+---@param option table
+---@return string
+function M.long_name(option)
+  local names = names_of(option)
+  return names[1]:find("^%-%-") and names[1] or names[2] or names[1]
+end
+
 --- Returns an option's key in `args`: "dry_run" for "--dry-run".
 ---@param name string
 ---@return string
@@ -157,15 +162,6 @@ function M.version(text)
   return number, problem
 end
 
--- Stores an option's value, and notes in `args._repeated` that it replaces a different one.
-local function store_last(args, field, value)
-  if args[field] ~= nil and args[field] ~= value then
-    args._repeated = args._repeated or {}
-    args._repeated[field] = "last"
-  end
-  args[field] = value
-end
-
 local function add_options(parser, options, hidden)
   for _, option in ipairs(options) do
     local names, value = names_of(option)
@@ -176,8 +172,6 @@ local function add_options(parser, options, hidden)
     end
     if option.repeatable then
       one:count("*")
-    elseif value then
-      one:action(store_last)
     end
     if value == "N" then
       one:convert(names[#names] == "--version" and M.version or whole)
@@ -242,13 +236,15 @@ local IN_FRONT = {
 local RECURSIVE = { ["-r"] = true, ["-R"] = true, ["--recursive"] = true }
 
 -- What argparse says, as one line. It knows nothing of options in front of the verb.
-local function problem_of(name, said)
+local function problem_of(name, said, lacks_separator)
   local option = said:match("^unknown option '(%-%-?%a[%a-]*)'")
   local in_front = IN_FRONT[option]
   if in_front then
     return ("put %s before the command: zklua %s %s ..."):format(option, in_front, name)
   elseif name == "delete" and RECURSIVE[option] then
     return "use `deleteall` to delete a node recursively"
+  elseif lacks_separator and said == "too many arguments" then
+    return said .. "; to run a program, put -- before it"
   end
   return (said:gsub("\n", ". "))
 end
@@ -294,7 +290,8 @@ function M.read(name, verb, list)
   end
   local ok, args = parser_of(name, verb):pparse(guard_numbers(verb, normal))
   if not ok then
-    return nil, ("%s: %s\nusage: %s"):format(name, problem_of(name, tostring(args)), M.usage(name, verb))
+    local problem = problem_of(name, tostring(args), verb.command and not command)
+    return nil, ("%s: %s\nusage: %s"):format(name, problem, M.usage(name, verb))
   end
   for key, value in pairs(args) do
     args[key] = unguard(value)
@@ -307,6 +304,40 @@ function M.read(name, verb, list)
   end
   args.command = command
   return args
+end
+
+--- Returns whether the words have the option with this key in `args`; also true if they cannot be parsed.
+---@param verb table
+---@param list string[]  need not be a complete command
+---@param field string
+---@return boolean
+function M.has_option(verb, list, field)
+  local args = M.read("", { options = verb.options, arguments = { { "WORD*", "" } }, command = "COMMAND?" }, list)
+  return not args or args[field] ~= nil
+end
+
+--- Returns the words after the command's name from which `read` gives these `args`.
+---@param verb table
+---@param args table
+---@return string[]
+function M.words_of(verb, args)
+  local list = {}
+  local function add(prefix, value)
+    for _, one in ipairs(type(value) == "table" and value or { value }) do
+      list[#list + 1] = one == true and prefix:sub(1, -2) or prefix .. one
+    end
+  end
+  for _, options in ipairs({ verb.options or {}, M.COMMON }) do
+    for _, option in ipairs(options) do
+      local name = M.long_name(option)
+      add(name .. "=", args[M.field_of(name)])
+    end
+  end
+  for _, argument in ipairs(verb.arguments or {}) do
+    add("", args[argument_of(argument)])
+  end
+  add("", args.command and { "--", unpack(args.command) })
+  return list
 end
 
 --- All that `help VERB` tells, as lines.

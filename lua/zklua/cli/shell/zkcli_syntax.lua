@@ -61,13 +61,13 @@ local function is_value(word, known)
   return word and word ~= "--" and not (word:find("^%-") and (known[word:match("^%-([^=]*)")] or known[word:sub(2, 2)]))
 end
 
---- Separates options from arguments. Returns the options by name (true, or the first value given), the arguments,
---- and `_repeated` for `args`; or nil and an error message.
+--- Separates options from arguments. Returns the options by name (true, or the first value given) and the arguments;
+--- or nil and an error message.
 ---@param words string[]  the command's name comes first
 ---@param known table<string, zklua.zkcli.Option>
----@return table<string, string|true>|nil, string[]|string, table<string, string>|nil
+---@return table<string, string|true>|nil, string[]|string
 function M.options(words, known)
-  local given, arguments, repeated, has_ended, i = {}, {}, {}, false, 2
+  local given, arguments, has_ended, i = {}, {}, false, 2
   while words[i] do
     local word = words[i]
     if has_ended or not word:find("^%-.") then
@@ -89,14 +89,11 @@ function M.options(words, known)
           value = words[i]:match('^"([^"]*)"$') or words[i]
         end
         given[name] = given[name] or value or true
-        if value and given[name] ~= value then
-          repeated[known[name].field] = "first"
-        end
       end
     end
     i = i + 1
   end
-  return given, arguments, next(repeated) and repeated or nil
+  return given, arguments
 end
 
 return M

@@ -98,10 +98,7 @@ return {
     { "ACL", "scheme:id:perms[,...], or one of open, creator, read" },
   },
   options = {
-    { "-s --stat", "print the node's new stat (metadata)",
-      only = { "without --recursive in zkCli's format", function(args, sh)
-        return not (args.recursive and sh.compat) or sh.json or args.json
-      end } },
+    { "-s --stat", "print the node's new stat (metadata)" },
     { "-v --version N", "set only if the ACL version (aversion) is N" },
     { "-R --recursive", "also set the ACL of all descendants" },
   },

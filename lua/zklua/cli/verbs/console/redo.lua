@@ -1,10 +1,8 @@
-local IN_LINE = { "as part of the repeated line", function() return false end }
-
 return {
   summary = "run a line from the console history again",
   runs_others = true,
   arguments = { { "NUMBER", "the line number that `history` shows" } },
-  common = { { "--json", only = IN_LINE }, { "--yes", only = IN_LINE }, { "--literal", only = IN_LINE } },
+  common = { { "--literal", only = { "as part of the repeated line", function() return false end } } },
 
   run = function(sh, args)
     local lines = sh.console and sh.console.history.lines or {}

@@ -6,7 +6,7 @@ local zkcli = require "zklua.cli.shell.zkcli"
 return {
   summary = "print the ensemble's member list (dynamic configuration)",
   options = {
-    { "-c --connect", "print only the client connect string, in the format of -s", overridden_by = { "--json" } },
+    { "-c --connect", "print only the client connect string, in the format of -s" },
     { "-w --watch", "then wait until the configuration changes", only = watching.SCOPE },
     { "-s --stat", "also print the stat of /zookeeper/config" },
   },

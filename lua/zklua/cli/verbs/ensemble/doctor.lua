@@ -107,7 +107,7 @@ The exit status is 1 if any finding is critical or a warning, and 3 if no server
     for name in (args.skip or ""):gmatch("[^,%s]+") do
       skipped[name] = true
       if not rounds.has_check(name) then
-        sh:warn(("doctor: --skip %q has no effect: no check has that name; -v lists the names"):format(name))
+        return nil, ("doctor: invalid --skip %q: no check has that name; -v lists the names"):format(name), "USAGE"
       end
     end
     local report = doctor_report.new(skipped)

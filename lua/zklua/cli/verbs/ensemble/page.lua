@@ -54,9 +54,6 @@ nothing that another program left in your browser for that port can read the web
       end
     end
     local servers = args.servers and sh.settings and sh.settings:address(args.servers) or args.servers
-    if servers and (sh.runtime.servers or servers) ~= servers and not sh:has_more_lines() then
-      sh:warn("page: -s before the command has no effect with --servers")
-    end
     local page, message, code = pages.new(sh, { servers = servers, write = args.write, data = args.data })
     if not page then
       return nil, message, code

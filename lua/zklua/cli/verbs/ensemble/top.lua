@@ -98,7 +98,7 @@ return {
   summary = "show the busiest clients and paths",
   options = {
     { "-n --times N", "exit after N refreshes; use 1 in a pipe" },
-    { "-d --delay N", "seconds between refreshes (default: 3)", overridden_by = { "--times 1" } },
+    { "-d --delay N", "seconds between refreshes (default: 3)", range = { least = 1 } },
     { "-o --sort COLUMN", "sort by watches, ephemerals, latency, since, address, session or who (default: requests)",
       choices = { "requests", "watches", "ephemerals", "latency", "since", "address", "session", "who" } },
   },
@@ -123,9 +123,6 @@ The exit status is that of `status`, or 1 if sessions may be missing: a server w
 did not answer `cons` in full, or no server answered `dump`.]],
 
   run = function(sh, args)
-    if args.delay and args.delay < 1 and args.times ~= 1 then
-      sh:warn("top: a --delay below 1 s has no effect; using that minimum")
-    end
     local column, problem = clients_table.find(args.sort or "requests")
     if not column then
       return nil, problem, "USAGE"
@@ -139,7 +136,7 @@ did not answer `cons` in full, or no server answered `dump`.]],
     }, Top)
     local ok
     ok, message, code = live.run(sh, {
-      every = math.max(1, args.delay or EVERY), first = FIRST, times = args.times,
+      every = args.delay or EVERY, first = FIRST, times = args.times,
       look = function() return self.load:look() end,
       draw = function(width, height) return self:text(width, height) end,
       keys = KEYS, key = function(key) return self:key(key) end,

@@ -28,7 +28,7 @@ local AT_ONCE = 100 -- paths that are inspected, and shown together
 local CROWDED = "LIMIT: the result is incomplete: %s has too many children to inspect. Name one of them to inspect it"
 
 M.ARGUMENTS = { { "PATH*", "the paths to inspect, or to search below (default: the current node)" } }
-M.LONG = { "-l --long", "show all details of each holder and waiter", overridden_by = { "--break" } }
+M.LONG = { "-l --long", "show all details of each holder and waiter" }
 M.WATCH = view.OPTION
 
 -- What is at each of these paths. Ephemeral nodes that could not be read and may be of our kinds count as denied.

@@ -1,4 +1,6 @@
 --- The options --container and --no-container of the commands that run a recipe: the recipe's option `container`.
+local unpack = require("zklua.base.compat").unpack
+
 local M = {}
 
 local DEFAULTS = {
@@ -15,21 +17,18 @@ local DEFAULTS = {
 function M.options(default, options, overridden_by)
   local marks = DEFAULTS[default]
   options[#options + 1] = { "--container", "create parents that are deleted when empty" .. marks[1],
-    overridden_by = overridden_by }
+    overridden_by = { "--no-container", unpack(overridden_by or {}) } }
   options[#options + 1] = { "--no-container", "create persistent parents" .. marks[2],
-    overridden_by = overridden_by }
+    overridden_by = { "--container", unpack(overridden_by or {}) } }
   return options
 end
 
 --- Wraps a command's `run`: `args.container` becomes the recipe's option, which is nil if neither option is given.
----@param command string
 ---@param run fun(sh: zklua.Shell, args: table): true|nil, string|nil, string|nil
 ---@return function
-function M.checked(command, run)
+function M.with_option(run)
   return function(sh, args)
-    if args.container and args.no_container then
-      return nil, command .. ": use --container or --no-container, not both", "USAGE"
-    elseif args.no_container then
+    if args.no_container then
       args.container = false
     end
     return run(sh, args)

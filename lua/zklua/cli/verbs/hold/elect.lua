@@ -47,10 +47,9 @@ return {
   arguments = { { "PATH", "the election's path; it need not exist" } },
   command = "COMMAND",
   options = container.options("dialect", {
-    { "--id ID", "this candidate's unique name, for `elections` (default: HOST/PID)", strict = true },
+    { "--id ID", "this candidate's unique name, for `elections` (default: HOST/PID)" },
     { "--priority N", "0 to 999; the lowest wins the next election, but never preempts the leader (default: 100)",
-      range = { least = 0, most = PRIORITY_MAX },
-      strict = true },
+      range = { least = 0, most = PRIORITY_MAX } },
     started_file.OPTION, dialect.option("elect"),
   }),
   details = [[
@@ -69,7 +68,7 @@ COMMAND is supervised as with `lock` (see `help lock`).
 70 if it is stopped by a signal while it terminates COMMAND for a loss of leadership]]),
   status = hold.status,
 
-  run = dialect.checked("elect", container.checked("elect", function(sh, args)
+  run = dialect.checked("elect", container.with_option(function(sh, args)
     local problem = problem_of(args)
     if problem then
       return nil, "elect: " .. problem, "USAGE"

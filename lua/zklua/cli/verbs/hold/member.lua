@@ -18,7 +18,7 @@ The exit status is 75 if another client already has a node at PATH.
 Under systemd, set KillMode=mixed, or a stop sends COMMAND two SIGTERMs.]],
   status = hold.status,
 
-  run = container.checked("member", hold.apart(function(sh, args, client, command)
+  run = container.with_option(hold.apart(function(sh, args, client, command)
     local path = sh:path(args.path)
     local member, message, why = client:member(path, args.data, { container = args.container })
     if not member then

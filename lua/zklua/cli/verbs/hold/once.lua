@@ -52,24 +52,21 @@ return {
   command_only = { "without --status and --list", function(args)
     return not (args.status or args.list)
   end },
-  strict = function(args)
-    return args.list or args.status and (args.nonblock or args.wait or args.conflict_exit_code)
-  end,
   options = container.options("containers", turn.wait_options({
     { "-e --every TIME", "the period, such as 12h for a nightly job (default: run only once, ever)",
       overridden_by = LISTINGS },
     { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS },
     { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure",
-      overridden_by = LISTINGS, strict = true },
+      overridden_by = LISTINGS },
     { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)",
-      overridden_by = LISTINGS, strict = true, requires = "--backoff" },
+      overridden_by = LISTINGS, requires = "--backoff" },
     { "--timeout TIME", "fail a run after TIME: SIGTERM, and SIGKILL 5 s later",
-      overridden_by = LISTINGS, strict = true },
-    { "--force", "run even if the job is done, exhausted or in its backoff", overridden_by = LISTINGS, strict = true },
+      overridden_by = LISTINGS },
+    { "--force", "run even if the job is done, exhausted or in its backoff", overridden_by = LISTINGS },
     { "-s --status", "list the job's recent runs" },
     { "--list", "list the jobs at or below PATH", overridden_by = { "--status" } },
-    { started_file.OPTION[1], started_file.OPTION[2], overridden_by = LISTINGS, strict = true },
-  }, LISTINGS), LISTINGS),
+    { started_file.OPTION[1], started_file.OPTION[2], overridden_by = LISTINGS },
+  }), LISTINGS),
   details = [[
 Of all hosts with this crontab line, one runs the job:
 
@@ -109,7 +106,7 @@ backoff (-E sets another status);
 124 if COMMAND exceeded --timeout]]),
   status = hold.status,
 
-  run = container.checked("once", function(sh, args)
+  run = container.with_option(function(sh, args)
     local problem = check_options(args)
     if problem then
       return nil, "once: " .. problem, "USAGE"

@@ -241,12 +241,16 @@ local function scope(text, actions)
   end }
 end
 
-local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take`", { take = true })
+local PUT = scope("to `queue put`", { put = true })
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
-  return args.action == "take" and args.command and args.command[1] or not ACTIONS[args.action]
+  return args.action == "take" and args.command or not ACTIONS[args.action]
 end }
-local ITEMS = { "to `queue put` and `remove`, and to `retry` and `discard` without --all", function(args)
-  return args.action ~= "take" and args.action ~= "failed" and not (args.action == "retry" and args.all)
+local ITEMS = { "to `queue put`, `remove`, `retry` and `discard`", function(args)
+  return args.action ~= "take" and args.action ~= "failed",
+    args.action == "take" and "to run a program, put -- before it: queue take PATH -- COMMAND" or nil
+end }
+local AFTER_SEPARATOR = { "to `queue take`, or in place of DATA", function(args)
+  return args.action == "take", args.action == "put" and "put all items before --, or all after it" or nil
 end }
 
 return {
@@ -263,32 +267,25 @@ return {
   command_is_data = function(args)
     return ITEMS[2](args) and not (args.action == "put" and args.data[1])
   end,
-  command_only = scope("to `queue take`, or in place of DATA", { take = true }),
-  strict = function(args)
-    return args.action == "discard" or args.action == "remove"
-  end,
+  command_only = AFTER_SEPARATOR,
   options = container.options("persistent", {
-    { "-n --nonblock", "take: do not wait if the queue is empty", only = TAKE },
-    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h",
-      only = TAKE, overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
-    { "--quiet", "take: print no message if -n or -w finds no item; errors are still printed", strict = true,
-      only = { "to `queue take` with --nonblock or --wait", function(args)
-        return TAKE[2](args) and (args.nonblock or args.wait)
-      end } },
+    { "-n --nonblock", "take: do not wait if the queue is empty" },
+    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
+    { "--quiet", "take: print no message if -n or -w finds no item; errors are still printed" },
     { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
-      only = scope("to `queue take`, `retry` and `discard`", { take = true, retry = true, discard = true }) },
+      only = scope("to `queue take`, `retry` and `discard`",
+        { take = true, retry = true, discard = true, failed = true }) }, -- `failed` lists all anyway
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)", only = WORKER },
     { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure",
-      only = WORKER, strict = true },
+      only = WORKER },
     { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",
-      only = WORKER, strict = true, requires = "--backoff" },
-    { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later", only = WORKER,
-      strict = true },
-    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER, strict = true },
+      only = WORKER, requires = "--backoff" },
+    { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later", only = WORKER },
+    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
     { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h", only = PUT },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
-      only = scope("to `queue put` and `remove`", { put = true, remove = true }), strict = true },
+      only = scope("to `queue put` and `remove`", { put = true, remove = true }) },
     dialect.option("queue"),
   }),
   details = [[
@@ -369,7 +366,7 @@ uses them, so that the server deletes these nodes.]],
     return place == 1 and sorted_keys(ACTIONS) or {}
   end,
 
-  run = dialect.checked("queue", container.checked("queue", function(sh, args)
+  run = dialect.checked("queue", container.with_option(function(sh, args)
     local action = ACTIONS[args.action]
     if not action then
       return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"

@@ -22,9 +22,9 @@ return {
     { "--check COMMAND", "a health check, run by /bin/sh; it passes if it exits with status 0" },
     { "--check-interval TIME", "the pause between checks (default: 2s; minimum: 100ms)", requires = "--check" },
     { "--check-timeout TIME", "kill a check after TIME, and count it as failed (default: 5s)", requires = "--check" },
-    { "--fall N", "deregister after N failed checks in a row (default: 1)", requires = "--check", strict = true },
+    { "--fall N", "deregister after N failed checks in a row (default: 1)", requires = "--check" },
     { "--rise N", "register after N passed checks in a row, also the first time (default: 1)",
-      requires = "--check", strict = true },
+      requires = "--check" },
     { "--drain TIME", "how long to wait after deregistering on SIGTERM (default: 5s; 0 without COMMAND)" },
   },
   details = [[

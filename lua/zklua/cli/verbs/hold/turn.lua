@@ -10,22 +10,16 @@ local unpack = require("zklua.base.compat").unpack
 
 local turn = {}
 
-local MAY_SKIP = { "with --nonblock or --wait", function(args) return args.nonblock or args.wait end }
-
 --- Returns the options -n, -w, -E and --quiet, followed by `others`.
 ---@param others string[][]
----@param listings string[]|nil  the command's options with which it does not wait
 ---@return string[][]
-function turn.wait_options(others, listings)
+function turn.wait_options(others)
   return {
-    { "-n --nonblock", "fail instead of waiting", overridden_by = listings },
-    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h",
-      overridden_by = { "--nonblock", unpack(listings or {}) }, otherwise = "limits only the time to connect" },
+    { "-n --nonblock", "fail instead of waiting" },
+    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h" },
     { "-E --conflict-exit-code N", "the exit status if -n or -w gives up waiting (default: 75)",
-      range = { least = -255, most = 255 }, -- as with `exit`, -1 is 255; beyond these, a conflict could exit with 0
-      only = MAY_SKIP },
-    { "--quiet", "print no message if -n or -w gives up waiting; errors are still printed",
-      only = MAY_SKIP, strict = true },
+      range = { least = -255, most = 255 } }, -- as with `exit`, -1 is 255; beyond these, a conflict could exit with 0
+    { "--quiet", "print no message if -n or -w gives up waiting; errors are still printed" },
     unpack(others),
   }
 end
@@ -76,7 +70,7 @@ end
 --- what is held, so that no two have the same: default the path.
 ---@param kind string  "lock"
 function turn.run(kind, open, name)
-  return dialect.checked(kind, container.checked(kind, hold.apart(function(sh, args, client, command)
+  return dialect.checked(kind, container.with_option(hold.apart(function(sh, args, client, command)
     local path = sh:path(args.path)
     local lock, message, why = open(client, path, args,
       { id = hold.id(client, command), dialect = args.dialect, container = args.container })

@@ -12,11 +12,10 @@ return {
   options = {
     { "-s --stat", "also print each node's stat (metadata)" },
     { "-w --watch", "then wait for the next change and report it", only = watching.SCOPE },
-    { "-b --base64", "print the data as base64", overridden_by = { "--json" } },
-    { "-x --hex", "print the data as a hex dump", overridden_by = { "--json", "--base64" } },
+    { "-b --base64", "print the data as base64" },
+    { "-x --hex", "print the data as a hex dump" },
     { "--as VIEW", "display as text, json or bytes (default: detected on a terminal, bytes in a file or pipe)",
-      choices = { "text", "json", "bytes" }, overridden_by = { "--json", "--base64", "--hex" },
-      only = { "without --compat", function(args, sh) return not sh.compat or args.as == "bytes" end } },
+      choices = { "text", "json", "bytes" } },
   },
   details = [[
 get /app/config           print the data; add a newline if the text lacks one

@@ -29,7 +29,7 @@ return {
   summary = "list the children of nodes",
   arguments = { { "PATH*", "the nodes to list (default: the current node)" } },
   options = {
-    { "-s --stat", "also print each node's stat (metadata)", overridden_by = { "--recursive" } },
+    { "-s --stat", "also print each node's stat (metadata)" },
     { "-w --watch", "then wait for the next change to the children and report it", only = watching.SCOPE },
     { "-R --recursive", "print the full paths of the nodes and all their descendants" },
   },

@@ -41,10 +41,10 @@ return {
     pasts.OPTIONS[1], pasts.OPTIONS[2],
     { "-s --stat", "also print each node's stat (metadata) at that time" },
     { "-a --acl", "also print each node's ACL at that time" },
-    { "-b --base64", "print the data as base64", overridden_by = { "--json" } },
-    { "-x --hex", "print the data as a hex dump", overridden_by = { "--json", "--base64" } },
+    { "-b --base64", "print the data as base64" },
+    { "-x --hex", "print the data as a hex dump" },
     { "--as VIEW", "display as text, json or bytes (default: detected on a terminal, bytes in a file or pipe)",
-      choices = { "text", "json", "bytes" }, overridden_by = { "--json", "--base64", "--hex" } },
+      choices = { "text", "json", "bytes" } },
   },
   details = [[
 show /app/config --at "yesterday 10:42"

@@ -28,7 +28,7 @@ exit status is that of the last run.]],
     if not seconds then
       return nil, problem, "USAGE"
     elseif seconds < PAUSE_MIN then
-      sh:warn(("every: a TIME below %g s has no effect; using that minimum"):format(PAUSE_MIN))
+      return nil, ("every: invalid TIME %q: expected at least 100ms"):format(args.time), "USAGE"
     end
     local line = within.line(args)
     local runs, last = 0, nil
@@ -44,7 +44,7 @@ exit status is that of the last run.]],
       elseif last then
         sh:note(message)
       end
-      ok, message, code = sh.runtime:sleep(math.max(seconds, PAUSE_MIN))
+      ok, message, code = sh.runtime:sleep(seconds)
       if not ok then
         return nil, message, code
       end

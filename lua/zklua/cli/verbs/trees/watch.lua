@@ -140,9 +140,10 @@ return {
   command = "COMMAND?",
   options = {
     { "-R --recursive", "watch the whole subtree" },
-    { "-i --initial", "also run COMMAND once at startup" },
+    { "-i --initial", "also run COMMAND once at startup",
+      only = { "with a command after --", function(args) return args.command end } },
     { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R",
-      overridden_by = { "--recursive" }, strict = true },
+      overridden_by = { "--recursive" } },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed
@@ -180,9 +181,7 @@ path: {"data":...,"path":...}, with "data_base64" for binary data.]],
   end,
 
   run = function(sh, args)
-    if args.initial and not args.command then
-      return nil, "watch: -i requires a command after --", "USAGE"
-    elseif args.output then
+    if args.output then
       return output.run(sh, args)
     elseif args.command then
       return each_change.run(sh, args)

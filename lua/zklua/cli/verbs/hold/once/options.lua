@@ -6,7 +6,7 @@ local POSITIVE_TIMES = { "backoff", "max_backoff", "timeout" }
 ---@param args table
 ---@return string|nil problem
 local function check_run(args)
-  if not (args.command and args.command[1]) then
+  if not args.command then
     return "missing command; put it after --"
   end
   for _, key in ipairs(POSITIVE_TIMES) do

@@ -53,12 +53,10 @@ local function read_names(args)
   elseif args.action ~= "retry" and args.action ~= "discard" then
     return nil
   end
-  args.names = not args.all and args.data[1] and args.data or nil
-  if args.action ~= "discard" then
-    return nil
-  elseif args.all and args.data[1] then -- 0.5 accepted both for `retry`
+  args.names = args.data[1] and args.data or nil
+  if args.all and args.names then
     return "name the dead letters or use --all, not both"
-  elseif not (args.names or args.all) then
+  elseif args.action == "discard" and not (args.names or args.all) then
     return "name the dead letters to discard, or use --all"
   end
 end

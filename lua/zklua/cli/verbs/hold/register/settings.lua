@@ -60,7 +60,6 @@ local function read_metadata(args)
   for _, pair in ipairs(args.meta) do
     local key, value = pair:match("^([^=]+)=(.*)$")
     local problem = not key and "expected KEY=VALUE" or key == "weight" and "use --weight"
-      or metadata[key] and "the key is given twice"
       or args.dialect == "dubbo" and pair:find("&", 1, true) and 'a Dubbo URL parameter cannot contain "&"'
     if problem then
       return nil, ("invalid --meta %q: %s"):format(pair, problem)
@@ -144,8 +143,6 @@ local function problem_of(args, base)
     return ("invalid --path %q: it %s"):format(base, paths.problem(base))
   elseif args.check and not args.check:find("%S") then
     return "--check is empty: give a shell command"
-  elseif args.command and not args.command[1] then
-    return "missing the command to run after --"
   end
   for _, name in ipairs({ "fall", "rise" }) do
     if args[name] and args[name] < 1 then

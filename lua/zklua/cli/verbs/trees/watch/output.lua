@@ -171,8 +171,6 @@ end
 function M.run(sh, args)
   if args.output == "" or args.output == "-" then
     return nil, "watch: --output requires the name of a regular file", "USAGE"
-  elseif args.command and not args.command[1] then
-    return nil, "watch: missing the command to run after --", "USAGE"
   end
   local target, problem = targets.open(home(args.output), args.command ~= nil)
   if not target then
