@@ -22,6 +22,7 @@ local GOOD = {
   { line = { "--server", "h:1/x", "a.lua" }, action = "script", servers = "h:1/x" },
   { line = { "-s", "h:1", "--server=local:/a=b", "ls" }, action = "verb", servers = "local:/a=b" },
   { line = { "-s", "h:1", "complete", "--", "--json --server 'h:2' ls /" }, action = "verb", servers = "h:2" },
+  { line = { "complete", "--", [[-s local:/a\ b ls /]] }, action = "verb", servers = "local:/a b" },
   { line = { "-s", "h:1", "complete", "--", "-s h:2" }, action = "verb", servers = "h:1" },
   { line = { "complete", "get -s /a /" }, action = "verb", servers = false },
   { line = { "-s", "h:1", "-s", "h:2", "a.lua" }, action = "script", servers = "h:2" },

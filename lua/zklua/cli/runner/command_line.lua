@@ -197,7 +197,7 @@ end
 -- because the web UI runs it too.
 local function use_servers_of_line(plan)
   for i = 2, #plan.words do
-    local typed, options = require("zklua.cli.shell.words").texts(plan.words[i], "shell"), {}
+    local typed, options = require("zklua.cli.shell.words").texts(plan.words[i], true), {}
     typed[#typed] = nil -- it may be incomplete
     read_options(options, typed)
     plan.servers, plan.readonly = options.servers or plan.servers, options.readonly or plan.readonly

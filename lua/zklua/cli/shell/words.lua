@@ -114,10 +114,11 @@ end
 
 --- The texts alone.
 ---@param line string
+---@param is_shell boolean|nil  as for `split`
 ---@return string[]
-function M.texts(line)
+function M.texts(line, is_shell)
   local texts = {}
-  for i, word in ipairs((M.split(line))) do
+  for i, word in ipairs((M.split(line, is_shell))) do
     texts[i] = word.text
   end
   return texts
