@@ -8,17 +8,14 @@ describe("a version #once", function()
   after_each(function() cli:close() end)
 
   it("that is out of range is a usage error, and nothing is written #heavy", function()
-    for _, line in ipairs({ {} }) do
-      for _, command in ipairs({ "set /a new %s", "set -v %s /a new", "delete /a %s", "rm --version=%s /a",
-        "setAcl -v %s /a world:anyone:c" }) do
-        for _, version in ipairs({ "2147483648", "-2147483649", "99999999999999999999" }) do
-          line.stdin = ("create /a old\n" .. command .. "\nget /a\n"):format(version)
-          local result = cli:run(line)
-          assert.matches(("invalid version %s: expected an integer from -2147483648 to 2147483647"):format(version),
-            result.stderr, 1, true)
-          assert.equal(2, result.code)
-          assert.matches("old\n$", result.stdout)
-        end
+    for _, command in ipairs({ "set /a new %s", "set -v %s /a new", "delete /a %s", "rm --version=%s /a",
+      "setAcl -v %s /a world:anyone:c" }) do
+      for _, version in ipairs({ "2147483648", "-2147483649", "99999999999999999999" }) do
+        local result = cli:run({ stdin = ("create /a old\n" .. command .. "\nget /a\n"):format(version) })
+        assert.matches(("invalid version %s: expected an integer from -2147483648 to 2147483647"):format(version),
+          result.stderr, 1, true)
+        assert.equal(2, result.code)
+        assert.matches("old\n$", result.stdout)
       end
     end
   end)

@@ -35,7 +35,7 @@ end
 
 ---@class zklua.admin.Server
 ---@field version string|nil     "3.8.0"
----@field zklua string|nil       "0.3.0", where it is a server of ours; `version` is what it is compatible with
+---@field zklua string|nil       "2.0.0", where it is a server of ours; `version` is what it is compatible with
 ---@field keeper true|nil       it is ClickHouse Keeper, and `version` is ClickHouse's
 ---@field mode string|nil        "leader", "follower", "observer", "standalone", "read-only"
 ---@field zxid number|nil

@@ -20,7 +20,7 @@ M.KINDS = { once = true }
 ---@field exhausted boolean  no attempt is left in this period, by this host's clock; false if `tries` is unknown
 ---@field failed_attempts integer  since the last success, and in this period if that is known; 0 if it is done
 ---@field last_success number|nil  the start of the last successful run, in seconds since 1970
----@field tries integer|nil  nil: unknown, because only a release before 0.6 has run the job
+---@field tries integer|nil  nil: unknown, because no run has stored its settings
 ---@field every number|nil  the period in seconds; nil: unknown, or the job runs only once
 ---@field warning string|nil  a run's start is unknown, or in the future by this host's clock
 

@@ -45,7 +45,7 @@ local function find_election(client, path)
     if thing.kind == "election" and thing.path == path and (thing.holders[1] or thing.waiting[1]) then
       return thing
     elseif thing.kind == "lock" then
-      hint = ", only a lock, or an election without a current zklua candidate"
+      hint = ", only a lock, or an election without a zklua candidate"
     end
   end
   local denied = (things --[[@as { unreadable: string[]|nil }|nil]] or {}).unreadable

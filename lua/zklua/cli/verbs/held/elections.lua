@@ -14,8 +14,8 @@ return {
   details = [[
 elections -l /scheduler      include sessions, fencing tokens and nodes
 
-Lists the elections of zklua, Curator's LeaderLatch, Kafka, Patroni, HBase, Solr and others. Those of kazoo, Curator's
-LeaderSelector and zklua before 0.4 are listed by `locks`, unless a current zklua candidate takes part.
+Lists the elections of zklua, Curator's LeaderLatch, Kafka, Patroni, HBase, Solr and others. Those of kazoo and
+of Curator's LeaderSelector are listed by `locks`, unless a zklua candidate takes part.
 Times are measured from when a client became a candidate: ZooKeeper does not record when it became the leader.
 
 --appoint returns at once, and ID leads when the old leader has stepped down. If that leader runs

@@ -20,8 +20,7 @@ local unpack = require("zklua.base.compat").unpack
 local M = {}
 
 -- Behind "no elections found".
-local ELSEWHERE = { elections = ". Elections of kazoo, Curator's LeaderSelector and zklua before 0.4 look like "
-  .. "locks: run `zklua locks`" }
+local ELSEWHERE = { elections = ". Elections of kazoo and Curator's LeaderSelector look like locks: run `zklua locks`" }
 
 local AT_ONCE = 100 -- paths that are inspected, and shown together
 
@@ -141,8 +140,7 @@ local function has_subtree(self, path, things)
   return is_found
 end
 
--- Returns the elections at `path`, if an argument names that path without a wildcard. Scripts for release 0.3 find a
--- leader with `locks PATH`.
+-- Returns the elections at `path`, if an argument names that path without a wildcard.
 local function named_elections(sh, path, things)
   local is_named, elections = false, {}
   for _, word in ipairs(sh.args.path) do
