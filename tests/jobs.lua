@@ -96,7 +96,7 @@ local JOBS = {
   { name = "docs", about = "the examples of the README, the manual and the help", needs = "utilities" },
   { name = "package", about = "installation, packages, rocks, musl and containers", needs = "package clang",
     slow = true },
-  { name = "releases", about = "the programs and stored data of earlier releases",
+  { name = "releases", about = "the stored data of every release, and the programs and rolling upgrade of the last",
     needs = "utilities hosts nginx prometheus sasl", slow = true },
   { name = "tools", about = "the scripts in tools, the build of the benchmarks, and the purity of the C cores",
     needs = "apache utilities", fills = true, checks = {
@@ -304,6 +304,7 @@ local FILES = {
   { "package", "macos", "package", "zig" },
   { "package/metrics", "*", "package" },
   { "package/releases", "*", "releases" },
+  { "package/releases", "programs", "releases", "apache redis" },
   { "package/systemd", "*", "docs systemd" },
   { "scripts", "*", "core" },
   { "scripts", "text", "source core" },

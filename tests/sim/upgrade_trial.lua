@@ -8,8 +8,7 @@ local trusting = require("sim.trusting_trial")
 
 local commit = releases[#releases].commit
 local build = ("build/releases/%s/source/build"):format(commit)
-local BUILD = "tools/build_release %s && flock build/releases/%s.lock cmake --build %s --target binding_lua >/dev/null"
-assert(os.execute(BUILD:format(commit, commit, build)), "cannot build the Lua module in " .. build)
+assert(os.execute(("tools/build_release %s binding_lua"):format(commit)), "cannot build the Lua module in " .. build)
 local module = assert(package.loadlib(build .. "/lua5.4/zklua/core.so", "luaopen_zklua_core"))()
 
 --- One seed: true, or nil and what went wrong; and the run.

@@ -5,7 +5,8 @@ describe("a release #once", function()
   it("of list.lua has a spec file that runs its tests", function()
     for _, release in ipairs(require("package.releases.list")) do
       local name = ("tests/package/releases/release_%s_spec.lua"):format((release.version:gsub("%.", "_")))
-      assert.equal(('require("package.releases.checks")("%s")\n'):format(release.version), files.read(name), name)
+      assert.equal(('require("package.releases.stored_checks")("%s")\n'):format(release.version),
+        files.read(name), name)
     end
   end)
 

@@ -1,4 +1,4 @@
---- A worker and a partition's member of an earlier release, beside current ones that drain and restart.
+--- A worker and a partition's member of the last release, beside current ones that drain and restart.
 local assert = require("luassert")
 local patience = require("support.patience")
 local program = require("support.program")

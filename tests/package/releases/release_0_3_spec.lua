@@ -1,1 +1,1 @@
-require("package.releases.checks")("0.3")
+require("package.releases.stored_checks")("0.3")

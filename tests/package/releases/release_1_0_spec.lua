@@ -1,1 +1,1 @@
-require("package.releases.checks")("1.0")
+require("package.releases.stored_checks")("1.0")

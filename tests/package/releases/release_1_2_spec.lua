@@ -1,1 +1,1 @@
-require("package.releases.checks")("1.2")
+require("package.releases.stored_checks")("1.2")
