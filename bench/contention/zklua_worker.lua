@@ -1,4 +1,5 @@
---- zklua's worker; bench/reporting/contention.py describes its input and output. It uses only the public API of 0.3.
+--- zklua's worker; bench/reporting/contention.py describes its input and output.
+--- It uses only the public API of the last release.
 local uv = require("luv")
 local zk = require("zklua")
 

@@ -1,4 +1,5 @@
---- Many clients in one process; herd.py describes its arguments, input and output. It uses only the public API of 0.4.
+--- Many clients in one process; herd.py describes its arguments, input and output.
+--- It uses only the public API of the last release.
 local uv = require("luv")
 local zk = require("zklua")
 

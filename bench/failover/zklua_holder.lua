@@ -1,4 +1,5 @@
---- zklua's lock holder; trial.py describes its arguments, input and output. It uses only the public API of 0.4.
+--- zklua's lock holder; trial.py describes its arguments, input and output.
+--- It uses only the public API of the last release.
 local uv = require("luv")
 local zk = require("zklua")
 

@@ -1,5 +1,5 @@
 --- Shared code of the recipe workloads. A workload is run as `zklua bench/recipes/NAME.lua CONNECT_STRING SIZE`,
---- uses only the public API of 0.3, and starts like this:
+--- uses only the public API of the last release, and starts like this:
 ---
 ---     --- TITLE OF THE ROW
 ---     --- sizes: SMALL LARGE

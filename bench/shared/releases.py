@@ -1,4 +1,4 @@
-"""The builds of zklua that a benchmark compares: this checkout, and earlier releases."""
+"""The builds of zklua that a benchmark compares: this checkout, and the last release."""
 import dataclasses
 import pathlib
 import re
@@ -23,23 +23,22 @@ class Release:
 
 
 CURRENT = Release("zklua", ROOT)
-BASELINE_HELP = ("also measure an earlier release: a version of tests/package/releases/list.lua, which is built from "
-                 "the git history, or the directory of a source tree that has build/release; may be repeated")
-CLIENT_HELP = ("zklua (this checkout), kazoo, curator, a release such as 0.4, or the path of a zklua executable; may "
-               "be repeated (default: the first three)")
+BASELINE_HELP = ("also measure another build: the last version of tests/package/releases/list.lua, which is built "
+                 "from the git history, or the directory of a source tree that has build/release; may be repeated")
+CLIENT_HELP = ("zklua (this checkout), kazoo, curator, the last release's version, or the path of a zklua executable; "
+               "may be repeated (default: the first three)")
 
 
 def baseline(text: str) -> Release:
     """The release that a --baseline option names. It is built if necessary."""
     listed = (ROOT / "tests" / "package" / "releases" / "list.lua").read_text()
-    commits = dict(re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed))
-    if text in commits:
-        return Release(text, build_commit(commits[text]))
+    version, commit = re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed)[-1]
+    if text == version:
+        return Release(text, build_commit(commit))
     source = pathlib.Path(text).resolve()
     release = Release(source.name, source)
     if not release.executable.is_file():
-        sys.exit("--baseline %s: expected one of %s, or a directory with build/release/zklua"
-                 % (text, ", ".join(commits)))
+        sys.exit("--baseline %s: expected %s, or a directory with build/release/zklua" % (text, version))
     return release
 
 

@@ -48,9 +48,8 @@ examples:
   tools/lock_faults 500                         # about 15 minutes
   tools/lock_faults 16 --tick 2000              # ZooKeeper's usual tickTime
   tools/lock_faults 20 --only 'closed.*leader'  # the three closed kinds, at the leader
-  tools/lock_faults --sessions                  # about 4 minutes; fails if --zklua is release 0.6
+  tools/lock_faults --sessions                  # about 4 minutes
   tools/lock_faults --work apache --tick 2000   # about 7 minutes; set ZKLUA_LEASE_RENEWAL=sync to see it fail
-  tools/lock_faults 2 --work apache --only reset --zklua PATH  # release 0.6 has two holders
 
 If a result is `inconclusive`, repeat that fault with fewer --ensembles or a longer --tick.
 It needs `tools/build`, `tools/setup apache`, permission to create user namespaces, and a kernel that supports
@@ -59,13 +58,13 @@ It needs `tools/build`, `tools/setup apache`, permission to create user namespac
 
 
 def old_executable(text):
-    """The executable of a release, which is built if necessary, or the one at a path."""
+    """The executable of the last release, which is built if necessary, or the one at a path."""
     listed = Path("tests/package/releases/list.lua").read_text()
-    commit = dict(re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed)).get(text)
-    if commit and subprocess.run(["tools/build_release", commit]).returncode == 0:
+    version, commit = re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed)[-1]
+    if text == version and subprocess.run(["tools/build_release", commit]).returncode == 0:
         return os.path.abspath(f"build/releases/{commit}/source/build/zklua")
     if not os.path.isfile(text) or not os.access(text, os.X_OK):
-        raise argparse.ArgumentTypeError(f"{text} is neither an executable nor a release that can be built")
+        raise argparse.ArgumentTypeError(f"expected an executable, or release {version} if it can be built, not {text}")
     return os.path.abspath(text)
 
 
@@ -85,8 +84,8 @@ def parse_options():
             help="judge the running work of zklua's holders, on ensembles of these servers (apache-3.4 is 3.4.13)")
     servers("--sessions", action="store_true", help="also judge whether clients keep their sessions, and their waits")
     add("--old", type=old_executable, metavar="RELEASE",
-        help="run this release, such as 0.6, or the executable at this path, on every second member; not with "
-        "--work. If the faulty member runs it, --sessions judges only the locks")
+        help="run the last release, given by its version, or the executable at this path, on every second member; "
+        "not with --work. If the faulty member runs it, --sessions judges only the locks")
     add("--seed", type=int, default=random.randrange(10 ** 6),
         help="selects faults and clients, but not their timing (default: random)")
     add("--zklua", default="build/release/zklua", metavar="PATH", help="the executable (default %(default)s)")

@@ -1,6 +1,6 @@
 -- Recipes in real processes, each behind a proxy that delays and drops its requests and replies and breaks its
 -- connections. The server is durable and removes empty containers often, and an operator deletes holders' nodes.
--- Consumers of releases 0.5 and 0.6 share the queues, if the git history has those releases.
+-- Workers of the last release share the recipes, if the git history has that release.
 --
 -- Beside those workers, pairs of rivals run functions and processes under every recipe, some of them nested. They are
 -- cut off, paused and killed in turn, and the work of two must never overlap: see rivals.lua and activity.lua.
@@ -19,7 +19,7 @@ local SEED = tonumber(os.getenv("ZKLUA_STRESS_SEED")) or os.time() % 1000000
 local SECONDS, SECONDS_MAX = 15, 300 -- of faults; they continue until each recipe has had SUCCESSES
 local SUCCESSES = 10
 local SESSION_TIMEOUTS = { 30, 30, 30, 2 } -- of the workers; the proxy stalls the last one until its session expires
-local OLD_VERSIONS, OLD_TIMEOUTS = { "0.5", "0.6" }, { 30, 2 }
+local LAST, OLD_TIMEOUTS = releases[#releases], { 30, 2 }
 local PERMITS = { lock = 1, election = 1, semaphore = 2 }
 local OPERATIONS = { "multi", "multi", "multi", "create", "delete", "get", "children", "multi_read" }
 local RULES = { "lose_request", "lose_reply", "hold_request", "hold_request", "hold_reply", "cut" }
@@ -32,15 +32,6 @@ local RIVALS = {
 
 local function any(list)
   return list[math.random(#list)]
-end
-
--- The commit of a release, unless the clone lacks it.
-local function old_commit(version)
-  for _, release in ipairs(releases) do
-    if release.version == version then
-      return os.execute(("git cat-file -e %s 2>/dev/null"):format(release.commit)) == true and release.commit
-    end
-  end
 end
 
 -- One fault, and the time for which it lasts.
@@ -208,21 +199,20 @@ end
 describe("recipes in processes behind a lossy proxy #once #slow", function()
   local server, c
   local workers, contests = {}, {}
-  local has_old = old_commit(OLD_VERSIONS[1]) and old_commit(OLD_VERSIONS[2])
+  local has_old = os.execute(("git cat-file -e %s 2>/dev/null"):format(LAST.commit)) == true
 
   local function start_workers(release, zklua, timeouts)
     for _, timeout in ipairs(timeouts) do
       local front, i = proxy.start(server), #workers + 1
       workers[i] = { release = release, proxy = front, session_timeout = timeout, process = program.start(
-        { zklua, "tests/interop/stress/worker.lua", "worker-" .. i, tostring(SEED + i), tostring(timeout),
-          release == "current" and release or "old" },
+        { zklua, "tests/interop/stress/worker.lua", "worker-" .. i, tostring(SEED + i), tostring(timeout) },
         { env = { ZKLUA_SERVER = front.connect_string } }) }
     end
   end
 
   lazy_setup(function()
-    for _, version in ipairs(has_old and OLD_VERSIONS or {}) do
-      assert(os.execute("tools/build_release " .. old_commit(version)))
+    if has_old then
+      assert(os.execute("tools/build_release " .. LAST.commit))
     end
     print(("stress test: ZKLUA_STRESS_SEED=%d"):format(SEED))
     math.randomseed(SEED)
@@ -233,8 +223,8 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
       assert(c:ensure("/log/" .. subject))
     end
     start_workers("current", program.zklua(), SESSION_TIMEOUTS)
-    for _, version in ipairs(has_old and OLD_VERSIONS or {}) do
-      start_workers(version, ("build/releases/%s/source/build/zklua"):format(old_commit(version)), OLD_TIMEOUTS)
+    if has_old then
+      start_workers(LAST.version, ("build/releases/%s/source/build/zklua"):format(LAST.commit), OLD_TIMEOUTS)
     end
     assert(zk.group(function(group)
       for name, options in pairs(RIVALS) do
@@ -272,10 +262,10 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
     assert.is_true(has_progressed(workers))
   end)
 
-  local it_with_old = capabilities.it_unless(not has_old and "the releases are not in the git history" or nil)
+  local it_with_old = capabilities.it_unless(not has_old and "the release is not in the git history" or nil)
 
-  it_with_old("share the queues with consumers of releases " .. table.concat(OLD_VERSIONS, " and "), function()
-    assert.equal(OLD_VERSIONS[2], workers[#workers].release)
+  it_with_old("share the queues with workers of the last release", function()
+    assert.equal(LAST.version, workers[#workers].release)
     assert.is_true(have_shared(workers))
   end)
 

@@ -1,12 +1,11 @@
--- A worker process of the stress test: zklua worker.lua NAME SEED SESSION_TIMEOUT [old]
+-- A worker process of the stress test: zklua worker.lua NAME SEED SESSION_TIMEOUT
 --
 -- It uses all recipes at once until the node /stop exists, and prints one line for each outcome:
--- "SUBJECT OUTCOME [VALUE]". A failure that the API reference does not allow raises an error. With `old`, an
--- earlier release runs it, and it only takes items.
+-- "SUBJECT OUTCOME [VALUE]". A failure that the API reference does not allow raises an error.
+-- The last release runs it too, so it uses only the API of that release.
 local zk = require "zklua"
 
 local NAME, SEED, SESSION_TIMEOUT = arg[1], tonumber(arg[2]), tonumber(arg[3])
-local IS_OLD = arg[4] == "old"
 local PERMITS, WRITES = 2, 3
 
 -- After these a write may have been applied.
@@ -33,7 +32,7 @@ end
 local function take(subject, lease)
   local item, message, code = c:queue("/work/" .. subject, { lease = lease }):take({ wait = 0.5 })
   report(subject, "taken", item and item.data or "-", item, message, code)
-  if item and lease and not IS_OLD and math.random() < 0.2 then
+  if item and lease and math.random() < 0.2 then
     report(subject, "delayed", item.data, item:release({ delay = 0.1 }))
   elseif item then
     report(subject, "done", item.data, item:done())
@@ -71,8 +70,8 @@ local WORKLOADS = {
     c:ensure("/work/once", { container = true })
     report("once", "put", item, c:create("/work/once/qn-", item, { sequential = true }))
   end },
-  { 2, 0.05, function() take("leased", true) end, is_consumer = true },
-  { 2, 0.05, function() take("once", false) end, is_consumer = true },
+  { 2, 0.05, function() take("leased", true) end },
+  { 2, 0.05, function() take("once", false) end },
   { 4, 0.2, add },
   { 1, 0.5, function() hold("lock", c:lock("/work/lock"):acquire(1)) end },
   { 2, 0.5, function() hold("semaphore", c:semaphore("/work/semaphore", { permits = PERMITS }):acquire(1)) end },
@@ -82,7 +81,7 @@ local WORKLOADS = {
 local stopped = false
 assert(zk.group(function(group)
   for _, workload in ipairs(WORKLOADS) do
-    for _ = 1, (workload.is_consumer or not IS_OLD) and workload[1] or 0 do
+    for _ = 1, workload[1] do
       group:spawn(function()
         while not stopped and zk.sleep(math.random() * workload[2]) do
           workload[3]()
