@@ -1,13 +1,14 @@
 --- A Debian machine of tools/vm. /share/new has the package under test and the texts of its manual, /share/old those of
---- release 1.0, /share/1.1 those of 1.1, and /share/upgrade the steps that only the working tree has.
+--- the last release, and /share/upgrade the steps that only the working tree has. /share/1.0 and /share/1.1 have the
+--- texts of those releases, because a machine keeps the overrides that were copied from them.
 --- ZKLUA_SPECS_COMMIT tests a commit instead of the working tree.
 local certificates = require("support.certificates")
 local files = require("support.file")
 local manual = require("package.systemd.manual")
 local program = require("support.program")
+local releases = require("package.releases.list")
 local uv = require("luv")
 
-local RELEASE_1_0, RELEASE_1_1 = "5d0fcf08", "f3f89b09"
 local NOT_ON_MIRROR = 69 -- the exit status of tools/vm_image
 
 local Guest = {}
@@ -36,13 +37,12 @@ local function write_all(folder, texts)
 end
 
 local function share_version(folder, commit)
-  local tree, build = ".", program.build()
+  local build = program.build()
   if commit then
     output({ "tools/build_release", commit })
-    tree = "build/releases/" .. commit .. "/source"
-    build = tree .. "/build"
+    build = "build/releases/" .. commit .. "/source/build"
   end
-  write_all(folder, manual.setups(tree))
+  write_all(folder, manual.setups(commit))
   output({ "cpack", "--config", build .. "/CPackConfig.cmake", "-D", "CPACK_COMPONENTS_ALL=zklua", "-B", folder })
 end
 
@@ -60,8 +60,12 @@ function Guest:boot(suite)
   local share = self.folder .. "/share"
   self:vm("new", output({ "tools/vm_image", suite }))
   share_version(share .. "/new", os.getenv("ZKLUA_SPECS_COMMIT"))
-  share_version(share .. "/old", RELEASE_1_0)
-  share_version(share .. "/1.1", RELEASE_1_1)
+  share_version(share .. "/old", releases[#releases].commit)
+  for _, release in ipairs(releases) do
+    if release.version == "1.0" or release.version == "1.1" then
+      write_all(share .. "/" .. release.version, manual.setups(release.commit))
+    end
+  end
   write_all(share .. "/upgrade", manual.upgrade_steps())
   local made = certificates.new():issue("zk1", { hosts = "DNS:zk1" })
   write_all(share .. "/secrets", { password = "digest:jobs:secret\n", ["ca.pem"] = made:read("ca.pem"),

@@ -1,5 +1,6 @@
 --- The units, overrides and commands of the manual, as its reader would copy them.
 local files = require("support.file")
+local program = require("support.program")
 
 local manual = {}
 
@@ -10,9 +11,12 @@ local function block(page, lead_in, language)
 end
 
 --- Returns the texts that release 1.0 has too, by file name.
----@param tree string  a source tree
-function manual.setups(tree)
-  local server = files.read(tree .. "/docs/operating/server.md")
+---@param commit string|nil  default: the working tree
+function manual.setups(commit)
+  local function read(path)
+    return commit and program.run({ "git", "show", commit .. ":" .. path }).stdout or files.read(path)
+  end
+  local server = read("docs/operating/server.md")
   local enable = assert(block(server, "## systemd", "sh"))
   local log_settings = {}
   for name in (server:match("## systemd.-`dataLogDir`([^#]-)```ini") or ""):gmatch("`(%u%a+)`") do
@@ -26,8 +30,8 @@ function manual.setups(tree)
     ["zoo_cfg.conf"] = assert(block(server, "**To use a `zoo.cfg`", "ini")),
     ["take_over.conf"] = assert(block(server, "**To take over Debian's", "ini")),
     ["take_over.sh"] = block(server, "**To take over Debian's", "sh") or enable, -- 1.0 has no further commands
-    ["outbox.service"] = assert(block(files.read(tree .. "/docs/developing/queues.md"), "## A worker as a", "ini")),
-    ["lock.sh"] = assert(files.read(tree .. "/docs/developing/cron-jobs.md"):match("`(zklua lock %-n .-)`")),
+    ["outbox.service"] = assert(block(read("docs/developing/queues.md"), "## A worker as a", "ini")),
+    ["lock.sh"] = assert(read("docs/developing/cron-jobs.md"):match("`(zklua lock %-n .-)`")),
   }
 end
 

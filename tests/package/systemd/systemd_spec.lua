@@ -4,13 +4,13 @@ local Guest = require("package.systemd.guest")
 local files = require("support.file")
 local manual = require("package.systemd.manual")
 
-it("the manual and the changelog have the texts that the job systemd runs", function()
-  assert.matches("ReadWritePaths", manual.setups(".").log_settings)
+it("the manual has the texts that the job systemd runs", function()
+  assert.matches("ReadWritePaths", manual.setups().log_settings)
   assert.matches("kill %-STOP.*systemctl restart", manual.upgrade_steps()["rescue.txt"])
 end)
 
 it("the zoo.cfg override leaves the stock unit's directory alone, and creates the one that stops that unit", function()
-  local override = manual.setups(".")["zoo_cfg.conf"]
+  local override = manual.setups()["zoo_cfg.conf"]
   local own = assert(override:match("\nStateDirectory=\nStateDirectory=(%S+)\n"), "it keeps the stock StateDirectory")
   assert.matches("\nAssertPathExists=!%S/" .. own .. "\n", files.read("packaging/zklua-server.service"), 1, true)
   assert.matches("\nEnvironment=KRB5RCACHEDIR=%S/" .. own .. "\n", override, 1, true)
@@ -54,7 +54,7 @@ end
 describe("on Debian 12,", function()
   boots("bookworm", 252)
 
-  case("the plain unit keeps its nodes in a restart, and no check of the changelog reports it", [[
+  case("the plain unit keeps its nodes in a restart, and no check of the manual reports it", [[
     begin new
     . new/enable.sh
     add_node kept
@@ -131,15 +131,15 @@ describe("on Debian 12,", function()
       not test -e /var/lib/zookeeper/version-2
       not affected disk]])
 
-    case("the server refuses a missing disk under 1.0's override, which the changelog's check reports", [[
+    case("the server refuses a missing disk under 1.0's override, which the manual's check reports", [[
       data_disk LABEL=missing 'ext4 x-systemd.device-timeout=2'
-      override old/zoo_cfg.conf
+      override 1.0/zoo_cfg.conf
       affected disk
       does_not_start
       logged 'is not mounted']])
 
     -- Each disk is empty, because the server does not check the mount of a directory that has data.
-    for _, version in ipairs({ { "new", "the guide's" }, { "old", "1.0's" } }) do
+    for _, version in ipairs({ { "new", "the guide's" }, { "1.0", "1.0's" } }) do
       case(("a late disk gets the first write under %s override"):format(version[2]), "version=" .. version[1] .. [[
 
         mount /dev/vdb /mnt; rm -rf /mnt/*; data_directory /mnt; umount /mnt
@@ -147,7 +147,7 @@ describe("on Debian 12,", function()
         data_disk /dev/vdb 'ext4 defaults'
         override $version/zoo_cfg.conf
         systemctl start --no-block var-lib-zookeeper.mount zklua-server
-        if [ $version = old ]; then eventually logged 'is not mounted'; else sleep 4; fi
+        if [ $version = 1.0 ]; then eventually logged 'is not mounted'; else sleep 4; fi
         not mountpoint /var/lib/zookeeper
         not systemctl is-active zklua-server
         udevadm trigger -c add /dev/vdb
@@ -295,7 +295,7 @@ describe("on Debian 12,", function()
         switch_from /var/lib/zookeeper
         has_node kept]])
 
-      case("the upgrade from 1.1 keeps the nodes of the stock unit", begin("1.1") .. [[
+      case("the upgrade keeps the nodes of the stock unit", begin("old") .. [[
         not affected state
         install_package new
         test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
@@ -405,7 +405,7 @@ describe("on Debian 12,", function()
 
   case("a server with data in its private /tmp warns, and the guide's commands rescue the nodes", [[
     begin new
-    override old/{zoo_cfg,take_over}.conf
+    override 1.0/{zoo_cfg,take_over}.conf
     systemctl start zklua-server
     add_node kept
     logged 'warn.*PrivateTmp'
@@ -413,12 +413,12 @@ describe("on Debian 12,", function()
     has_node kept
     not affected tmp]])
 
-  describe("the upgrade from 1.1", function()
+  describe("the upgrade with 1.1's override", function()
     for _, directory in ipairs({ "/var/lib/zookeeper", "/var/lib/zklua-server" }) do
       case("keeps a zoo.cfg's nodes under both overrides, and on the way back from " .. directory,
         "directory=" .. directory .. [[
 
-        begin 1.1
+        begin old
         zoo_cfg dataDir=$directory
         override 1.1/zoo_cfg.conf
         systemctl start zklua-server
@@ -438,7 +438,7 @@ describe("on Debian 12,", function()
     end
 
     case("has a check for a server that is or will be empty beside its disk, and a remedy", [[
-      begin 1.1
+      begin old
       stock_disk
       systemctl start zklua-server
       add_node kept
@@ -462,10 +462,10 @@ describe("on Debian 12,", function()
       not affected state]])
   end)
 
-  describe("the upgrade from 1.0", function()
+  describe("the upgrade from the last release", function()
     case("does not restart a server with data in its private /tmp, and prints commands that rescue the nodes", [[
       begin old
-      override old/{zoo_cfg,take_over}.conf
+      override 1.0/{zoo_cfg,take_over}.conf
       systemctl start zklua-server
       affected tmp
       add_node rescued
@@ -525,9 +525,9 @@ describe("on Debian 11,", function()
     has_node kept
     rm -r /etc/zookeeper]])
 
-  case("1.0's password override leaves the server open, which its log and the changelog's check report", [[
+  case("1.0's password override leaves the server open, which its log and the manual's check report", [[
     begin new
-    override old/password.conf
+    override 1.0/password.conf
     systemctl restart zklua-server
     add_node anybody
     affected password

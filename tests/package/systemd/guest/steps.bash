@@ -44,7 +44,7 @@ data_device() { findmnt -no SOURCE -T "$1/version-2"; }
 # Actions.
 
 add_node() { zklua create "/$1" "$1"; }
-install_package() { dpkg -i "$1"/zklua_*.deb && echo "$1" >/root/installed; } # old | 1.1 | new
+install_package() { dpkg -i "$1"/zklua_*.deb && echo "$1" >/root/installed; } # old | new
 override() { cat "$@" >$OVERRIDE && systemctl daemon-reload; }
 no_override() { rm $OVERRIDE && systemctl daemon-reload; }
 switch_from() { bash <(sed "/^from=/c from=$1 to=\$stock" upgrade/switch.sh); } # DATA_DIR
@@ -71,7 +71,7 @@ prepare_machine() {
 }
 
 # Undoes the previous case, which is much faster than a boot, and installs the package.
-begin() { # old | 1.1 | new
+begin() { # old | new
     systemctl stop zklua-server zookeeper outbox fetchmail.{timer,service} var-lib-zookeeper.mount 2>/dev/null || true
     umount -qA /dev/vdb || true
     systemctl reset-failed
