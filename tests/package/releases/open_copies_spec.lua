@@ -10,8 +10,8 @@ describe("the open copies of restricted data #slow #once", function()
     local options = { env = { ZKLUA_SERVER = release:serve_memory().connect_string, ZKLUA_AUTH = "digest:ann:x",
       PATH = program.build() .. ":" .. os.getenv("PATH") } }
     local function step(start)
-      return release.run({ "sh", "-c", assert(files.read("CHANGELOG.md"):match("zklua " .. start .. "[^`\n]*")) },
-        options)
+      local command = assert(files.read("docs/operating/upgrading.md"):match("`(zklua " .. start .. "[^`]*)`"))
+      return release.run({ "sh", "-c", command }, options)
     end
     release.run({ release.old, "-e", [[
       local c = assert(zk.connect())

@@ -30,7 +30,7 @@ end
 local CREATE_TREE = [[
   rm -rf "$1"; mkdir -p "$1/build" "$1/own_library"; cd "$2"
   cp -R .busted README.md docs scripts tests tools "$1"; cd "$1"
-  ln -s "$3/lua" lua; ln -s "$4" build/release; ln -sf "$4/zklua" tools/run
+  ln -s "$3/lua" lua; ln -s "$3/build/apache" build; ln -s "$4" build/release; ln -sf "$4/zklua" tools/run
   ln -s "$4/zklua" "$2/build/lua5.4" own_library]]
 
 -- Runs RUNS, AT_ONCE at a time, and returns their results.

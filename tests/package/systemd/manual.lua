@@ -37,18 +37,15 @@ end
 
 --- Returns the working tree's commands for a machine that is already set up, by file name.
 function manual.upgrade_steps()
-  local changelog, server = files.read("CHANGELOG.md"), files.read("docs/operating/server.md")
-  local backup = files.read("docs/operating/backup.md")
+  local upgrading = files.read("docs/operating/upgrading.md")
   local texts = {
-    ["rescue.txt"] = assert(server:match("### Move data out(.-)\n##")),
-    ["switch.sh"] = assert(block(server, "### Switch to or from", "sh")),
-    ["restore.sh"] = assert(backup:match("```sh restore\n(.-)```")),
-    ["check_state.sh"] = assert(changelog:match("### Upgrade from 1%.1\n(.-)\n##")
-      :match("Check:%s+`([^`]*DynamicUser[^`]*)`"), "CHANGELOG.md has no check for: state"),
+    ["rescue.txt"] = assert(upgrading:match("### Move data out(.-)\n##")),
+    ["switch.sh"] = assert(block(files.read("docs/operating/server.md"), "### Switch to or from", "sh")),
+    ["restore.sh"] = assert(files.read("docs/operating/backup.md"):match("```sh restore\n(.-)```")),
   }
-  local checks = changelog:match("### Upgrade from 1%.0\n(.-)\n##"):gmatch("Check:%s+`(.-)`")
-  for _, name in ipairs({ "tmp", "password", "disk" }) do
-    texts["check_" .. name .. ".sh"] = assert(checks(), "CHANGELOG.md has no check for: " .. name)
+  local checks = upgrading:match("## Copied systemd overrides\n(.-)\n##"):gmatch("Check:%s+`(.-)`")
+  for _, name in ipairs({ "tmp", "password", "disk", "state" }) do
+    texts["check_" .. name .. ".sh"] = assert(checks(), "upgrading.md has no check for: " .. name)
   end
   return texts
 end
