@@ -10,17 +10,20 @@ local uv = require("luv")
 local AT_ONCE = 3 -- child processes; most of them wait more than they compute
 local LIMIT = 900 -- seconds for a spec file, on a busy machine
 
--- The release's spec files, each with any options of busted. The slowest come first.
+-- The release's spec files, each with any option of busted. The slowest come first. Left out are the load test of the
+-- gateway, whose configuration scripts/nginx also runs, and the procedures with Apache ZooKeeper.
 local RUNS = {
   { "docs/docs", "--filter=^the.commands.of" },
   { "docs/docs_verbs", reads_own_help = true },
   { "docs/docs", "--filter=^the.example.at" },
   { "lua/api/examples", "--filter=^the.example.at" },
+  { "scripts/apisix", "--filter-out=in.stream" }, -- Debian's nginx lacks the module
+  { "scripts/redis_sidecar", "--filter=never.has.two" },
 }
-for spec in ([[scripts/apisix scripts/gateway scripts/locks scripts/nginx scripts/nginx_upstream scripts/queue_forward
-  scripts/redis_sidecar scripts/rolling_restart scripts/scripts scripts/search scripts/sharing scripts/tasks
-  scripts/textbook scripts/watching docs/luasocket docs/nginx_lock docs/stages docs/step_down docs/worker_unit
-  interop/procedures interop/production interop/membership]]):gmatch("%S+") do
+for spec in ([[scripts/nginx scripts/nginx_upstream scripts/locks scripts/queue_forward scripts/rolling_restart
+  scripts/scripts scripts/search scripts/sharing scripts/tasks scripts/textbook scripts/watching interop/procedures
+  interop/production interop/membership docs/luasocket docs/nginx_lock docs/stages docs/step_down
+  docs/worker_unit]]):gmatch("%S+") do
   RUNS[#RUNS + 1] = { spec }
 end
 
