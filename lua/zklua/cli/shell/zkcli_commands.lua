@@ -166,7 +166,9 @@ local function read(sh, name, verb, rest)
     return read_own(sh, name, verb, rest, ("%s\nusage: %s%s"):format(arguments, name, usage))
   end
   ---@cast arguments string[]
-  local args, count, is_complete = { is_zkclis = true }, 0, true -- no option of these is a usage error
+  ---@type table<string, any>
+  local args = { is_zkclis = true } -- zkCli accepts these options even where they have no effect
+  local count, is_complete = 0, true
   for field, optional in (command.arguments or ""):gmatch("(%a+)(%??)") do
     count = count + 1
     args[field], is_complete = arguments[count], is_complete and (arguments[count] ~= nil or optional == "?")
