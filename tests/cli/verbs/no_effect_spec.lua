@@ -109,8 +109,7 @@ describe("in a command #once", function()
     { "get [--literal --dry-run] /a/b" }, { "config --json [-c]" }, { "ls -R [-s] /a" }, { "ls -s [-s] /a" },
     { "setAcl -R [-s] /a open", COMPAT }, { "elections --break [-l] /a", nil, "EMPTY" },
     { "find [-n a] --name=b /a" }, { "set [-v 7] /a/b new -v 0" }, { "every -n 1 1 tree [-L 0] -L 1 /a" },
-    { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "getAcl /a [/b]", ZKCLI }, { "get /a/b [/c]", ZKCLI },
-    { "addauth digest a:b [secret]", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
+    { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
   }) do
     it("accepts " .. row[1], function()
       local with, without = variants(row[1])
@@ -209,11 +208,13 @@ describe("the executable #once", function()
     assert.same({ "", 0 }, { result.stderr, run("get /second").code })
   end)
 
-  it("accepts the options that zkCli.sh skips", function()
+  it("accepts the options that zkCli.sh skips, with a warning", function()
     assert(uv.fs_symlink(assert(uv.fs_realpath(ZKLUA)), folder .. "/zkCli.sh"))
-    local result = program.run({ folder .. "/zkCli.sh", "-server", address, "-client-configuration", "x", "-unknown",
-      "-waitforconnection", "ls", "-w", "/zookeeper" })
-    assert.same({ 0, "[config, quota]\n", "" }, { result.code, result.stdout, result.stderr })
+    local result = program.run({ folder .. "/zkCli.sh", "-server", address, "-client-configuration", "x",
+      "--auth=a:b", "-waitforconnection", "ls", "-w", "/zookeeper" })
+    assert.same({ 0, "[config, quota]\n" }, { result.code, result.stdout })
+    assert.equal("zklua: warning: -client-configuration has no effect: zklua does not read that file; use -server "
+      .. "tls:HOST:PORT for TLS\nzklua: warning: --auth has no effect: zkCli.sh has no such option\n", result.stderr)
   end)
 
   it("is silent about options that Lua code obeys", function()

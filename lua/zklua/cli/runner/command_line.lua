@@ -65,6 +65,7 @@ status, and use 1, 2, and 64 and above for their own failures (see `zklua help l
 ---@field zkcli boolean|nil  the program is called zkCli.sh
 ---@field literal boolean|nil  paths have no wildcards
 ---@field no_newline boolean|nil
+---@field warnings string[]|nil  about the options that zkCli.sh skips
 ---@field arguments table<integer, string>  as a program's `arg`: 0 is its name, below are ours
 
 -- Options by the name they are written with: what each does to the plan, given its value.
@@ -215,7 +216,7 @@ end
 
 -- zkCli ignores options that it does not know, and the command is the first word that is no option.
 local function read_as_zkcli(words)
-  local plan = { action = "verb", compat = true, zkcli = true }
+  local plan = { action = "verb", compat = true, zkcli = true, warnings = {} }
   local i = 1
   while words[i] and words[i]:find("^%-") do
     local option = words[i]
@@ -226,9 +227,13 @@ local function read_as_zkcli(words)
       end
       i = i + 1
     elseif option == "-client-configuration" then
+      table.insert(plan.warnings,
+        option .. " has no effect: zklua does not read that file; use -server tls:HOST:PORT for TLS")
       i = i + 1
     elseif PLAIN[option] then
       PLAIN[option](plan)
+    elseif option ~= "-waitforconnection" and option ~= "--" then -- a command always waits
+      table.insert(plan.warnings, option:match("^[^=:]*") .. " has no effect: zkCli.sh has no such option")
     end
     i = i + 1
   end

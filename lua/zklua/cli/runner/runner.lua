@@ -16,7 +16,6 @@ local readonly = require "zklua.base.readonly"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
 local tasks = require("zklua.task.task")
-local unused_options = require("zklua.cli.runner.unused_options")
 local uv = require("luv")
 
 local runner = {}
@@ -358,7 +357,9 @@ local function run(host, plan)
     complain(message)
     return status
   end
-  unused_options.check(plan, warn)
+  for _, text in ipairs(plan.warnings or {}) do
+    warn(text)
+  end
   local auth
   auth, message = credentials.collect(os.getenv("ZKLUA_AUTH"), plan.auth, warn)
   if message then

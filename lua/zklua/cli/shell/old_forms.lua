@@ -45,14 +45,14 @@ local function rewritten(words, place, ...)
   return new
 end
 
--- The words that ask for a watch after a path.
-local WATCH = { watch = true, ["true"] = true, ["1"] = true }
+--- The words that ask for a watch after a path.
+M.WATCH = { watch = true, ["true"] = true, ["1"] = true }
 
 --- `get /a watch` as `get -w /a`. Only behind an absolute path, since a verb takes several nodes, and
 --- these are names for nodes, too.
 function M.watch(words, verb)
   local places = arguments_in(words, verb)
-  if #places == 2 and words[places[1]]:find("^/") and WATCH[words[places[2]]] then
+  if #places == 2 and words[places[1]]:find("^/") and M.WATCH[words[places[2]]] then
     return rewritten(words, places[2], "-w")
   end
   return words

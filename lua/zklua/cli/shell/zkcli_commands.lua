@@ -1,7 +1,9 @@
 --- The commands of Apache's zkCli 3.9 with the options and arguments that it accepts. Under the program name zkCli.sh
 --- a command that zkCli accepts changes the same nodes, except that a version after the arguments is honoured.
 --- With an option or an alias that only zklua has, zklua reads the words, but zkCli's rules for paths still apply.
+local old_forms = require "zklua.cli.shell.old_forms"
 local paths = require "zklua.base.path"
+local shell_word = require "zklua.cli.display.shell_word"
 local syntax = require "zklua.cli.shell.zkcli_syntax"
 local verbs = require "zklua.cli.shell.verb"
 
@@ -10,7 +12,7 @@ local unpack = require("zklua.base.compat").unpack
 local M = {}
 
 -- `options` lists NAME=FIELD, with :KIND where the option takes a value. `arguments` lists fields, with ? where the
--- argument is optional. Surplus arguments are ignored, unless `surplus` says otherwise.
+-- argument is optional. Surplus arguments are ignored with a warning, unless `surplus` says otherwise.
 local COMMANDS = {
   addauth = { arguments = "scheme id?" },
   addWatch = { options = "m=mode:text", arguments = "path", surplus = "reject" },
@@ -142,6 +144,16 @@ local function finish(sh, name, args)
   args.switch = args.switch and (args.switch == "on" and "on" or "off")
 end
 
+local function warn_of_surplus(sh, name, words, advice)
+  for i, word in ipairs(words) do
+    words[i] = shell_word(name == "addauth" and "..." or word):gsub("%c", function(control)
+      return ("\\x%02x"):format(control:byte())
+    end)
+  end
+  sh:note(("%s: ignored extra arguments, as Apache's zkCli does: %s; %s"):format(name,
+    table.concat(words, " "), advice))
+end
+
 -- Returns `args` by zklua's rules, or nil and an error message: `rejection` if zklua does not understand the words.
 local function read_own(sh, name, verb, rest, rejection)
   local args, problem = verbs.read(name, verb, rest)
@@ -155,11 +167,13 @@ local function read(sh, name, verb, rest)
   local known, usage = options_of(command)
   ---@type table<string, string|true>|nil, string[]|string
   local given, arguments = {}, { unpack(rest) }
+  local replaced
   if not command.unparsed then
     given, arguments = syntax.options(words, known)
   end
   if given and command.surplus == "watch" and arguments[2] then
     -- For the old form `get PATH watch`, zkCli overwrites the third word, whatever it is.
+    replaced = not old_forms.WATCH[words[3]] and words[3] or nil
     given, arguments = syntax.options({ name, words[2], "-w", unpack(words, 4) }, known)
   end
   if not given then
@@ -183,13 +197,20 @@ local function read(sh, name, verb, rest)
   if surplus and command.surplus == "version" and not given.v and not arguments[count + 2]
     and surplus:find(INTEGER) then
     args.version, problem = verbs.version((surplus:gsub("^%+", "")))
-    problem = problem and name .. ": " .. problem
+    problem, surplus = problem and name .. ": " .. problem, nil
   end
   if not problem then
     problem, is_fatal = finish(sh, name, args)
   end
   if problem then
     return nil, problem, is_fatal
+  elseif surplus or replaced then
+    local extra = { unpack(arguments, count + 1) }
+    if replaced then
+      table.insert(extra, 1, replaced)
+    end
+    warn_of_surplus(sh, name, extra,
+      known.v and "to require a version, use -v VERSION" or "usage: " .. name .. usage)
   end
   if args.path and verb.arguments[1][1]:find("[+*]$") then
     args.path = { args.path }
