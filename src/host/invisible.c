@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
+
 /* The first row that has a character names it. */
 static const struct {
     uint32_t first, last;
@@ -53,21 +55,6 @@ static const char *name_of(uint32_t code)
     return NULL;
 }
 
-/* Returns the size of the character at `at`. A byte that is not UTF-8 is taken as ISO 8859-1. */
-static size_t decode(struct zkl_slice text, size_t at, uint32_t *code)
-{
-    uint8_t lead = text.base[at];
-    size_t size = lead < 0xc2 || lead > 0xf4 ? 1 : 2U + (lead >= 0xe0) + (lead >= 0xf0);
-    uint32_t bits = lead & (0x7fU >> size);
-    *code = lead;
-    for (size_t i = at + 1; i < at + size; i++) {
-        if (i == text.size || (text.base[i] & 0xc0) != 0x80) return 1;
-        bits = bits << 6 | (text.base[i] & 0x3fU);
-    }
-    if (size > 1) *code = bits;
-    return size;
-}
-
 static bool is_edge(uint8_t neighbour, const char *separators)
 {
     return strchr(separators, neighbour) != NULL; /* also for 0, which stands for an end */
@@ -86,8 +73,11 @@ bool zkl_invisible_find(struct zkl_slice text, const char *separators,
                         char found[ZKL_INVISIBLE_SIZE])
 {
     for (size_t at = 0, end; at < text.size; at = end) {
-        uint32_t code;
-        end = at + decode(text, at, &code);
+        size_t size;
+        int32_t decoded = zkl_utf8_decode(text.base + at, text.size - at, &size);
+        /* A byte that is not UTF-8 is taken as ISO 8859-1. */
+        uint32_t code = decoded < 0 ? text.base[at] : (uint32_t)decoded;
+        end = at + (decoded < 0 ? 1 : size);
         const char *name = code > ' ' && code < 0x7f ? NULL : name_of(code);
         uint8_t before = at > 0 ? text.base[at - 1] : 0;
         uint8_t after = end < text.size ? text.base[end] : 0;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/saved_text.h"
+#include "base/utf8.h"
 #include "host/portable.h"
 #include "host/same_file.h"
 #include "wire/properties.h"
@@ -45,14 +46,10 @@ static bool take_value(void *user, int line, const char *key, const char *value)
 static bool read_as_latin_1(struct zkl_slice text, struct spellings *spellings)
 {
     (void)zkl_saved_text_begin(&text);
-    char *converted = malloc(2 * text.size + 1);
-    size_t size = 0;
+    char *converted = malloc(2 * text.size + 1), *end = converted;
     if (converted == NULL) return false;
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t byte = text.base[i];
-        if (byte >= 0x80) converted[size++] = (char)(0xc0 | byte >> 6);
-        converted[size++] = (char)(byte >= 0x80 ? byte & 0xbf : byte);
-    }
+    for (size_t i = 0; i < text.size; i++) end = zkl_utf8_encode(end, text.base[i]);
+    size_t size = (size_t)(end - converted);
     zkl_properties_read_leniently(converted, size, take_value, spellings);
     zkl_wipe(converted, size); /* passwords */
     free(converted);
@@ -62,13 +59,10 @@ static bool read_as_latin_1(struct zkl_slice text, struct spellings *spellings)
 /* Java writes '?' for a character that the encoding does not have. */
 static void encode(const char *utf_8, int encoding, char *name)
 {
-    for (const uint8_t *at = (const uint8_t *)utf_8; *at != '\0'; at++) {
-        if (*at < 0x80) {
-            *name++ = (char)*at;
-        } else if (*at >= 0xc0) {
-            bool fits = encoding == LATIN_1 && *at <= 0xc3;
-            *name++ = (char)(fits ? (*at & 3) << 6 | (at[1] & 0x3f) : '?');
-        }
+    struct zkl_slice text = zkl_text(utf_8);
+    for (size_t at = 0, size; at < text.size; at += size) {
+        int32_t code = zkl_utf8_decode(text.base + at, text.size - at, &size);
+        *name++ = (char)(code >= 0 && code <= (encoding == LATIN_1 ? 0xff : 0x7f) ? code : '?');
     }
     *name = '\0';
 }

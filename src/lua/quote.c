@@ -1,32 +1,7 @@
 /* Text as JSON has it: for who writes millions of lines. */
 #include "lua/binding.h"
 
-#include <string.h>
-
-/* The size of the UTF-8 character of several bytes at `at`, 0 when there is none: no surrogate, nothing longer than it
- * has to be, nothing past U+10FFFF. */
-static size_t character_size(const uint8_t *at, size_t left)
-{
-    static const struct {
-        uint8_t first, last; /* of the first byte */
-        uint8_t second_first, second_last;
-        uint8_t size;
-    } kinds[] = { { 0xC2, 0xDF, 0x80, 0xBF, 2 }, { 0xE0, 0xE0, 0xA0, 0xBF, 3 },
-                  { 0xE1, 0xEC, 0x80, 0xBF, 3 }, { 0xED, 0xED, 0x80, 0x9F, 3 },
-                  { 0xEE, 0xEF, 0x80, 0xBF, 3 }, { 0xF0, 0xF0, 0x90, 0xBF, 4 },
-                  { 0xF1, 0xF3, 0x80, 0xBF, 4 }, { 0xF4, 0xF4, 0x80, 0x8F, 4 } };
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (at[0] < kinds[i].first || at[0] > kinds[i].last) continue;
-        if (left < kinds[i].size || at[1] < kinds[i].second_first || at[1] > kinds[i].second_last) {
-            return 0;
-        }
-        for (size_t j = 2; j < kinds[i].size; j++) {
-            if ((at[j] & 0xC0) != 0x80) return 0;
-        }
-        return kinds[i].size;
-    }
-    return 0;
-}
+#include "base/utf8.h"
 
 static bool is_plain(uint8_t c)
 {
@@ -60,8 +35,8 @@ int zkl_quote(lua_State *L)
     luaL_addchar(&buffer, '"');
     for (size_t i = 0; i < size;) {
         if (bytes[i] >= 0x80) {
-            size_t step = character_size(bytes + i, size - i);
-            if (step == 0) return 0;
+            size_t step;
+            if (zkl_utf8_decode(bytes + i, size - i, &step) < 0) return 0;
             i += step;
         } else if (is_plain(bytes[i])) {
             i++;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "host/input_file.h"
 #include "host/invisible.h"
 #include "host/secret.h"
@@ -136,12 +137,9 @@ static bool read_any(struct zkl_tls_reading *reading, struct zkl_slice bytes)
 }
 
 /* Converts from ISO 8859-1, in which Java reads zoo.cfg. `utf8` has room for twice the length. */
-static void convert_to_utf8(const char *text, uint8_t *utf8)
+static void convert_to_utf8(const char *text, char *utf8)
 {
-    for (const uint8_t *at = (const uint8_t *)text; *at != 0; at++) {
-        if (*at >= 0x80) *utf8++ = (uint8_t)(0xc0 | *at >> 6);
-        *utf8++ = *at >= 0x80 ? (uint8_t)(0x80 | (*at & 0x3f)) : *at;
-    }
+    while (*text != '\0') utf8 = zkl_utf8_encode(utf8, (uint8_t)*text++);
     *utf8 = 0;
 }
 
@@ -163,7 +161,7 @@ bool zkl_tls_file_parse(struct zkl_tls_file *file, enum zkl_tls_use use, struct 
     if (converted == NULL || file->certificates == NULL || file->revocations == NULL) {
         say(message, name, "out of memory");
     } else {
-        convert_to_utf8(password, (uint8_t *)converted);
+        convert_to_utf8(password, converted);
         if (strcmp(converted, password) != 0)
             reading.passwords[reading.password_count++] = converted;
         openssl.ERR_clear_error();

@@ -3,48 +3,19 @@
  * and the reads do not check at all: a bad path there is just "no node". */
 #include <string.h>
 
+#include "base/utf8.h"
 #include "wire/codec.h"
 
-enum { MALFORMED = -1 };
-
-/* The code point at the front of text[0..left), left > 0; its bytes in *size.
- * MALFORMED for what is not UTF-8: a stray or missing continuation byte, a form that
- * is longer than needed, or a number past U+10FFFF. Surrogates come out as they are. */
-static int32_t decode(const uint8_t *text, size_t left, size_t *size)
+/* What is wrong with a character other than printable ASCII, or NULL. *size gets its bytes. */
+static const char *check_character(const uint8_t *at, size_t left, size_t *size)
 {
-    uint8_t first = text[0];
-    int32_t point, least;
-    if (first < 0x80) {
-        *size = 1;
-        return first;
-    } else if (first >= 0xc0 && first < 0xe0) {
-        *size = 2, point = first & 0x1f, least = 0x80;
-    } else if (first >= 0xe0 && first < 0xf0) {
-        *size = 3, point = first & 0x0f, least = 0x800;
-    } else if (first >= 0xf0 && first < 0xf8) {
-        *size = 4, point = first & 0x07, least = 0x10000;
-    } else {
-        return MALFORMED;
-    }
-    if (*size > left) return MALFORMED;
-    for (size_t i = 1; i < *size; i++) {
-        if ((text[i] & 0xc0) != 0x80) return MALFORMED;
-        point = point << 6 | (text[i] & 0x3f);
-    }
-    return point < least || point > 0x10ffff ? MALFORMED : point;
-}
-
-/* What is wrong with a code point inside a path, or NULL. */
-static const char *check_point(int32_t point)
-{
-    if (point == MALFORMED) return "must be UTF-8";
+    int32_t point = zkl_utf8_decode(at, left, size);
+    if (point == ZKL_UTF8_MALFORMED) return "must be UTF-8";
+    if (point == ZKL_UTF8_SURROGATE) return "must not contain surrogates (U+D800 to U+DFFF)";
     if (point == 0) return "must not contain the character U+0000";
-    if (point < 0x20) return "must not contain control characters";
-    if (point < 0x7f) return NULL;
     if (point <= 0x9f) return "must not contain control characters";
     if (point < 0xd800) return NULL;
     if (point > 0xffff) return "must not contain characters above U+FFFF";
-    if (point <= 0xdfff) return "must not contain surrogates (U+D800 to U+DFFF)";
     if (point <= 0xf8ff) return "must not contain private use characters (U+E000 to U+F8FF)";
     if (point >= 0xfff0) return "must not contain the characters U+FFF0 to U+FFFF";
     return NULL;
@@ -81,7 +52,9 @@ bool zkl_is_name(struct zkl_slice name)
     if (name.size >= 8 && at + 8 >= name.size && are_plain(name.base + name.size - 8)) return true;
     for (; at < name.size; at += size) {
         if (name.base[at] == '/') return false;
-        if (check_point(decode(name.base + at, name.size - at, &size)) != NULL) return false;
+        size = 1;
+        if (name.base[at] >= 0x20 && name.base[at] < 0x7f) continue;
+        if (check_character(name.base + at, name.size - at, &size) != NULL) return false;
     }
     return check_component(name.base, name.size, false) == NULL;
 }
@@ -101,7 +74,7 @@ const char *zkl_path_check(struct zkl_slice path, bool sequential)
             if (wrong != NULL) return wrong;
             start = at + 1;
         } else if (path.base[at] < 0x20 || path.base[at] >= 0x7f) { /* not printable ASCII */
-            const char *wrong = check_point(decode(path.base + at, path.size - at, &size));
+            const char *wrong = check_character(path.base + at, path.size - at, &size);
             if (wrong != NULL) return wrong;
         }
         at += size;

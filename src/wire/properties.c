@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/saved_text.h"
+#include "base/utf8.h"
 #include "wire/codec.h"
 
 /* The text is decoded in place: what an escape becomes is never longer than the escape. */
@@ -53,26 +54,6 @@ static bool find_entry(struct text *text)
     }
 }
 
-static char *put_utf8(char *to, uint32_t c)
-{
-    if (c < 0x80) {
-        *to++ = (char)c;
-    } else if (c < 0x800) {
-        *to++ = (char)(0xc0 | (c >> 6));
-        *to++ = (char)(0x80 | (c & 0x3f));
-    } else {
-        if (c < 0x10000) {
-            *to++ = (char)(0xe0 | (c >> 12));
-        } else {
-            *to++ = (char)(0xf0 | (c >> 18));
-            *to++ = (char)(0x80 | ((c >> 12) & 0x3f));
-        }
-        *to++ = (char)(0x80 | ((c >> 6) & 0x3f));
-        *to++ = (char)(0x80 | (c & 0x3f));
-    }
-    return to;
-}
-
 /* The four digits after \u. false: they are not there. */
 static bool read_digits(struct text *text, uint32_t *c, const char **why)
 {
@@ -105,7 +86,7 @@ static char *read_unicode(struct text *text, char *to, const char **why)
         *why = "\\u specifies a character that is not allowed in a setting";
         return NULL;
     }
-    return put_utf8(to, c);
+    return zkl_utf8_encode(to, c);
 }
 
 /* What follows a backslash. NULL as above. */

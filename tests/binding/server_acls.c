@@ -2,6 +2,7 @@
  * protocol's null. */
 #include <string.h>
 
+#include "base/utf8.h"
 #include "host/sha1.h"
 #include "server/access/acls.h"
 #include "server/access/addresses.h"

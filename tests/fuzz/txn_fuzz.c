@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "server/access/addresses.h"
 #include "server/transactions/prep.h"
 #include "server/transactions/txn.h"

@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "base/saved_text.h"
+#include "base/utf8.h"
 #include "host/invisible.h"
 #include "main/server/errors.h"
 #include "server/access/identities.h"
 #include "server/access/schemes.h"
-#include "server/access/utf8.h"
 #include "tls/digest.h"
 #include "uv/clients/logins.h"
 #include "uv/common/listen.h"

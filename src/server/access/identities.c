@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/saved_text.h"
+#include "base/utf8.h"
 #include "server/access/addresses.h"
 #include "server/access/schemes.h"
 #include "server/access/utf8.h"

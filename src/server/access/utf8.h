@@ -4,7 +4,6 @@
 
 #include "zklua/wire.h"
 
-bool zkl_utf8_is_valid(struct zkl_slice bytes);
 /* Appends the text; measures with a writer of capacity 0. At most three times the bytes. */
 void zkl_utf8_repair(struct zkl_writer *writer, struct zkl_slice bytes);
 

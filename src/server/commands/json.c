@@ -1,7 +1,7 @@
 /* JSON, piece by piece: see json.h. */
 #include "server/commands/json.h"
 
-#include "server/access/utf8.h"
+#include "base/utf8.h"
 
 /* --- the shape ------------------------------------------------------------------ */
 

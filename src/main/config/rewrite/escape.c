@@ -2,26 +2,17 @@
 
 #include <stdint.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "server/access/utf8.h"
-
-/* One character of valid UTF-8. */
-static uint32_t take_utf8(const uint8_t **at)
-{
-    uint32_t first = *(*at)++;
-    if (first < 0x80) return first;
-    uint32_t c = first < 0xe0 ? first & 0x1f : first < 0xf0 ? first & 0x0f : first & 0x07;
-    while ((**at & 0xc0) == 0x80) c = c << 6 | (*(*at)++ & 0x3f);
-    return c;
-}
+#include "base/utf8.h"
 
 bool zkl_properties_escape(const char *value, char *escaped, size_t capacity)
 {
-    const uint8_t *at = (const uint8_t *)value;
-    if (!zkl_utf8_is_valid((struct zkl_slice) { at, strlen(value) })) return false;
-    for (int size; *at != '\0'; escaped += size, capacity -= (size_t)size) {
-        uint32_t c = take_utf8(&at);
+    struct zkl_slice text = zkl_text(value);
+    for (size_t at = 0, taken; at < text.size; at += taken) {
+        int32_t decoded = zkl_utf8_decode(text.base + at, text.size - at, &taken);
+        if (decoded < 0) return false;
+        uint32_t c = (uint32_t)decoded;
+        int size;
         if (c == '\\')
             size = snprintf(escaped, capacity, "\\\\");
         else if (c >= ' ' && c <= '~')
@@ -32,6 +23,8 @@ bool zkl_properties_escape(const char *value, char *escaped, size_t capacity)
             size = snprintf(escaped, capacity, "\\u%04x\\u%04x", 0xd7c0 + (c >> 10),
                             0xdc00 + (c & 0x3ff));
         if (size < 0 || (size_t)size >= capacity) return false;
+        escaped += size;
+        capacity -= (size_t)size;
     }
     return true;
 }
