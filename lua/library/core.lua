@@ -215,7 +215,7 @@ function core.encode_base64(bytes) end
 ---@return string|nil
 function core.decode_base64(text) end
 --- Returns the content of a text file, or its beginning, without a UTF-8 byte-order mark. Returns nil and a message
---- if it is UTF-16 or UTF-32, with or without a mark.
+--- if it has the mark of UTF-16 or UTF-32, or a NUL in its first two bytes.
 ---@param bytes string
 ---@return string|nil, string|nil
 function core.saved_text(bytes) end

@@ -5,10 +5,9 @@
 
 #include "zklua/base.h"
 
-enum { ZKL_SAVED_TEXT_SAMPLE = 512 }; /* bytes from which the encoding is told */
-
-/* Removes a UTF-8 byte-order mark from `text`, a file or its beginning, and returns NULL. For UTF-16
- * and UTF-32, with or without a mark, it returns a message that names the encoding and the remedy. */
+/* Removes a UTF-8 byte-order mark from `text`, a file or its beginning, and returns NULL. Returns a
+ * message with the remedy if it has the mark of UTF-16 or UTF-32, or a NUL in its first two bytes.
+ * A later NUL is left to the reader: precompiled Lua and a PEM file with a DER CRL have some. */
 const char *zkl_saved_text_begin(struct zkl_slice *text);
 
 /* Removes the first line from `text`, and returns it without its LF or CRLF. A CR alone ends a line

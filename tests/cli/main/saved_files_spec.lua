@@ -21,19 +21,24 @@ local WIDE = {
 }
 
 describe("the encoding of a saved file", function()
-  it("is told with and without a mark", function()
-    for bytes, from in pairs({
-      ["\255\254a\0"] = "UTF-16", ["\254\255\0a"] = "UTF-16", ["1\0"] = "UTF-16LE", ["\0001\0\n"] = "UTF-16BE",
-      ["#\0 \0" .. ("\198\150\0N\164\127\77\145\110\127"):rep(2) .. ("\n\0a\0=\0b\0"):rep(2)] = "UTF-16LE",
-      ["\255\254\0\0a\0\0\0"] = "UTF-32", ["a\0\0\0\n\0\0\0"] = "UTF-32LE", ["\0\0\0a\0\0\0\n"] = "UTF-32BE",
+  it("is named by its mark", function()
+    for bytes, name in pairs({
+      ["\255\254a\0"] = "UTF-16", ["\254\255\0a"] = "UTF-16", ["\255\254\0\0a\0\0\0"] = "UTF-32",
     }) do
       local text, problem = core.saved_text(bytes)
-      assert.same({ nil, from:sub(1, 6), from }, { text, problem:match("is (%S+);.* %-f (%S+)") })
+      assert.same({ nil, name, name }, { text, problem:match("is (%S+);.* %-f (%S+)") })
+    end
+  end)
+
+  it("is not UTF-8 with a NUL in the first two bytes", function()
+    for _, bytes in ipairs({ "1\0", "\0001\0\n", "a\0\0\0", "\0\0\0a" }) do
+      assert.same({ nil, "not UTF-8 text: it has a NUL byte, as UTF-16 does; save it as UTF-8" },
+        { core.saved_text(bytes) })
     end
   end)
 
   it("leaves other bytes as they are", function()
-    for _, bytes in ipairs({ "", "1", "\0", "a\r\n ", "caf\233", "set /a x\0y\n",
+    for _, bytes in ipairs({ "", "1", "a\r\n ", "caf\233", "set /a x\0y\n", string.dump(function() end),
       "\31\139\8\0\0\0\0\0\0\3", "a" .. BOM }) do
       assert.equal(bytes, core.saved_text(bytes))
       assert.equal(bytes, core.saved_text(BOM .. bytes))
@@ -80,7 +85,7 @@ describe("a saved file #once", function()
   end
 
   local function assert_names_utf16(result)
-    assert.matches("the text is UTF-16; save it as UTF-8", result.stdout .. result.stderr, 1, true)
+    assert.matches("UTF%-16[ %a]*; save it as UTF%-8", result.stdout .. result.stderr)
     assert.not_equal(0, result.code)
   end
 
@@ -161,6 +166,17 @@ describe("a saved file #once", function()
         assert.matches(name, result.stderr, 1, true)
       end
       write(name, text)
+    end
+  end)
+
+  it("stops the start as a myid of one digit in UTF-16, with the cause and the remedy", function()
+    assert(uv.fs_mkdir(dir .. "/data", 448))
+    write("zoo.cfg", "dataDir=data\nclientPort=0\nstandaloneEnabled=false\nserver.1=127.0.0.1:2888:3888\n")
+    for bytes, cause in pairs({ ["\255\2541\0\r\0\n\0"] = "the text is UTF%-16", ["1\0"] = "not UTF%-8 text" }) do
+      write("data/myid", bytes)
+      local result = run({ "server", "zoo.cfg" })
+      assert.equal(2, result.code)
+      assert.matches("data/myid: " .. cause .. "[^\n]*; save it as UTF%-8", result.stderr)
     end
   end)
 
