@@ -8,8 +8,6 @@
 #define BEGINS_WITH(text, mark)                                                                    \
     ((text).size >= sizeof(mark) - 1 && memcmp((text).base, mark, sizeof(mark) - 1) == 0)
 
-enum { LINE_USUAL_MAX = 4096 }; /* without an LF in so many bytes, a CR ends the line */
-
 const char *zkl_saved_text_begin(struct zkl_slice *text)
 {
     if (BEGINS_WITH(*text, "\xff\xfe\0\0") || BEGINS_WITH(*text, "\0\0\xfe\xff")) {
@@ -28,15 +26,14 @@ const char *zkl_saved_text_begin(struct zkl_slice *text)
 struct zkl_slice zkl_saved_text_line(struct zkl_slice *text)
 {
     if (text->size == 0) return *text;
-    size_t near = text->size < LINE_USUAL_MAX ? text->size : LINE_USUAL_MAX;
-    const uint8_t *end = memchr(text->base, '\n', near);
-    if (end == NULL) end = memchr(text->base, '\r', near - 1); /* not one that an LF may follow */
-    if (end == NULL) end = memchr(text->base, '\n', text->size);
-    struct zkl_slice line = { text->base, end != NULL ? (size_t)(end - text->base) : text->size };
-    size_t taken = line.size + (end != NULL);
+    struct zkl_slice line = { text->base, 0 };
+    while (line.size < text->size && line.base[line.size] != '\n' && line.base[line.size] != '\r')
+        line.size++;
+    size_t taken = line.size;
+    if (taken < text->size && line.base[taken] == '\r') taken++;
+    if (taken < text->size && line.base[taken] == '\n') taken++;
     text->base += taken;
     text->size -= taken;
-    if (line.size > 0 && line.base[line.size - 1] == '\r') line.size--;
     return line;
 }
 

@@ -10,8 +10,7 @@
  * A later NUL is left to the reader: precompiled Lua and a PEM file with a DER CRL have some. */
 const char *zkl_saved_text_begin(struct zkl_slice *text);
 
-/* Removes the first line from `text`, and returns it without its LF or CRLF. A CR alone ends a line
- * only in a text without LF. */
+/* Removes the first line from `text`, and returns it without its end: LF, CRLF or CR, as in Java. */
 struct zkl_slice zkl_saved_text_line(struct zkl_slice *text);
 
 /* Returns `line` without trailing spaces, tabs and line ends. It is empty for a blank line. */

@@ -57,7 +57,6 @@ const char *zkl_password_copy(struct zkl_slice text, char *password, size_t size
         break;
     }
     snprintf(password, size, "%.*s", (int)chosen.size, (const char *)chosen.base);
-    password[strcspn(password, "\r")] = '\0';
     return NULL;
 }
 

@@ -26,8 +26,12 @@ describe("a script on standard input #once", function()
     assert.equal("/a\n/ab\n" .. "/a\n/ab\n" .. "/a\n", result.stdout)
   end)
 
-  it("may end its lines with carriage returns alone", function()
-    assert.equal("b\nzookeeper\n", run("# setup\rensure /a /b\rdelete /a\rls /\r").stdout)
+  it("stops at a line with a carriage return that no line feed follows", function()
+    for _, rest in ipairs({ "# setup\rls /\r", "# setup\rls /\nls /\n", "deleteall /a\rls /\r\n" }) do
+      local result = run("create /a\r\n" .. rest)
+      assert.same({ 2, "/a\n" }, { result.code, result.stdout })
+      assert.matches("^zklua: line 2 has a CR without an LF[^\n]*save the script with LF or CRLF", result.stderr)
+    end
   end)
 
   it("does not delete the words of a comment, or of shell syntax", function()

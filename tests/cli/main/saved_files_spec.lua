@@ -90,7 +90,7 @@ describe("a saved file #once", function()
   end
 
   for name, case in pairs({
-    ["commands"] = { "create /a x\nget /a\n", "/a\nx\n", { "-s", "memory:" }, stdin = true },
+    ["commands"] = { "create /a x\nget /a\n", "/a\nx\n", { "-s", "memory:" }, stdin = true, refuses_cr = true },
     ["a Lua script"] = { "#!/usr/bin/env zklua\nprint(7)\n", "7\n", { "-s", "memory:", "./file" } },
     ["a Lua script on standard input"] = { "print(7)\n", "7\n", { "-s", "memory:", "-" }, stdin = true },
     ["a Lua module"] = { "return 7\n", "7\n",
@@ -105,7 +105,11 @@ describe("a saved file #once", function()
       end
       for i in ipairs(FORMS) do
         local result = run_with(FORMS[i])
-        assert.same({ case[2], "" }, { result.stdout, result.stderr })
+        if i == 2 and case.refuses_cr then
+          assert.matches("line 1 has a CR without an LF", result.stderr, 1, true)
+        else
+          assert.same({ case[2], "" }, { result.stdout, result.stderr })
+        end
         assert_names_utf16(run_with(WIDE[i]))
       end
     end)
@@ -207,6 +211,14 @@ describe("a saved file #once", function()
         assert.equal("x\n", run({ "-s", address, "--auth", auth, "get", "/a" }).stdout)
       end
       assert.matches("AUTHFAILED", run({ "-s", address, "--auth", "digest:super:p ", "get", "/a" }).stderr)
+    end
+  end)
+
+  it("has the same users and password with mixed line ends", function()
+    local users = write("users", "# users\rdigest:app:pw\rdigest:bob:other\n")
+    local address = serve("--memory", "--listen", "127.0.0.1:0", "--password-file", users)
+    for _, auth in ipairs({ "@users", "digest:app:pw", "digest:bob:other" }) do
+      assert.equal("zookeeper\n", run({ "-s", address, "--auth", auth, "ls", "/" }).stdout)
     end
   end)
 

@@ -123,11 +123,13 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.equal(0, script({}, "status", "conf/zoo.cfg").code)
   end)
 
-  it("reads an environment file with a byte-order mark and CRLF, and names UTF-16 #heavy", function()
+  it("reads an environment file with a byte-order mark and CRLF, and names CR and UTF-16 #heavy", function()
     write("conf/java.env", '\239\187\191JVMFLAGS="-Da=1 \\\r\n -Db=2"\r\n\r\nJAVA_TOOL_OPTIONS=-Dunexported\r\n')
     assert.equal("-Da=1 -Db=2 /bin/../conf/zoo.cfg", (command({}, "print-cmd")))
-    write("conf/java.env", "# comment\rJVMFLAGS=-Da=1\r")
-    assert.equal("-Da=1 /bin/../conf/zoo.cfg", (command({}, "print-cmd")))
+    for _, ending in ipairs({ "\r", "\nA=1\n" }) do
+      write("conf/java.env", "# comment\rJVMFLAGS=-Da=1" .. ending)
+      assert.matches("java.env has a CR without an LF: save it with LF or CRLF", refused({}, "start"), 1, true)
+    end
     write("conf/java.env", "\255\254" .. ("JVMFLAGS=-Da=1\n"):gsub(".", "%0\0"))
     assert.matches("java.env is UTF-16", refused({}, "start"), 1, true)
   end)

@@ -6,6 +6,8 @@ local transcript = require "zklua.cli.console.transcript"
 local M = {}
 
 local HISTORY_MAX = 10000 -- lines that `redo` can repeat under the name zkCli.sh
+local LONE_CR = "line %d has a CR without an LF, so the rest was not run: save the script with LF or CRLF line ends, "
+  .. "and write \\r in double quotes for a CR in a value"
 
 -- What the verbs of a console act on, where there is none.
 local function stand_in(shell, interpreter)
@@ -52,12 +54,12 @@ function M.run(shell, verbs)
     end
     local message, code
     line, message, code = input:next()
-    -- A lone carriage return ends a line for zkCli, and in a script that has no line feed at all.
-    local has_no_line_feed = message == false and input.number == 1
     line, next_part = line and line:gsub("\r$", ""), nil
-    if line and (shell.zkcli or has_no_line_feed) then
+    if line and shell.zkcli then -- for zkCli, a lone carriage return ends a line
       next_part = (line .. "\r"):gmatch("([^\r]*)\r")
       return next_part()
+    elseif line and line:find("\r[^\r]") then
+      line, message, code = nil, LONE_CR:format(number + 1), "USAGE"
     end
     if code == "USAGE" or code == "BADDATA" then -- it cannot be read, which is another thing than its end
       shell:note(message, true)

@@ -24,9 +24,9 @@ function M.read_file(name)
   if problem then
     return nil, ("%s: %s"):format(name, problem), "USAGE"
   end
-  for line in text:gmatch(text:find("\n", 1, true) and "[^\n]+" or "[^\r]+") do
-    if line:find("^[^#\r]") and line:find("%S") then
-      return (line:gsub("\r$", ""))
+  for line in text:gmatch("[^\r\n]+") do
+    if line:find("^[^#]") and line:find("%S") then
+      return line
     end
   end
   return nil, name .. " contains no credentials; expected a line such as digest:user:password", "USAGE"

@@ -62,16 +62,12 @@ static const char script[] =
     "    fi\n"
     "    zkl_text=$(command -p tr '\\000' '\\001' <\"$zkl_file\") || exit 1\n"
     "  fi\n"
-    "  zkl_mark=$(printf '\\357\\273\\277')\n"
+    "  zkl_mark=$(printf '\\357\\273\\277') zkl_cr=$(printf '\\r')\n"
     "  case $zkl_text in\n"
     "  *\"$(printf '\\001')\"*) zkl_tell problem encoding; exit 1 ;;\n"
-    "  \"$zkl_mark\"* | *\"$(printf '\\r')\"*)\n"
-    "    zkl_plain=1\n"
-    "    zkl_text=${zkl_text#\"$zkl_mark\"}\n"
-    "    case $zkl_text in\n"
-    "    *'\n'*) zkl_text=$(printf %s \"$zkl_text\" | command -p tr -d '\\r') ;;\n"
-    "    *) zkl_text=$(printf %s \"$zkl_text\" | command -p tr '\\r' '\\n') ;;\n"
-    "    esac ;;\n"
+    "  *\"$zkl_cr\"[!\"$zkl_cr\n\"]*) zkl_tell problem line_ends; exit 1 ;;\n"
+    "  \"$zkl_mark\"* | *\"$zkl_cr\"*)\n"
+    "    zkl_plain=1 zkl_text=$(printf %s \"${zkl_text#\"$zkl_mark\"}\" | command -p tr -d '\\r') ;;\n"
     "  esac\n"
     "}\n"
     "zkl_close() {\n"
@@ -247,6 +243,8 @@ static bool check_file(struct zkl_env *env, const char *file, const char *messag
     if (strcmp(problem, "size") == 0) return fail(error, ZKL_ENV_FILE_TOO_LARGE, file);
     if (strcmp(problem, "encoding") == 0)
         return fail(error, "%s is UTF-16 or binary: save it as UTF-8", file);
+    if (strcmp(problem, "line_ends") == 0)
+        return fail(error, "%s has a CR without an LF: save it with LF or CRLF line ends", file);
     if (zkl_env_get(env, "bash")[0] == '\0' && message[0] != '\0') {
         return fail(error,
                     "%s%s: " SHELL " reports an error, and bash is not installed: install bash, "

@@ -52,10 +52,10 @@ static bool begins_command(struct zkl_slice line, size_t at)
         size_t size = strlen(keywords[i]);
         if (at >= size && has_at(line, at - size, keywords[i])) return true;
     }
-    return at == 0 || is_one_of(line.base[at - 1], ";&|{()\r");
+    return at == 0 || is_one_of(line.base[at - 1], ";&|{()");
 }
 
-#define WORD_ENDS " \t\r;&|)"
+#define WORD_ENDS " \t;&|)"
 enum { NAME_SPAN = 2 * ZKL_JVM_MENTION_MAX };
 
 /* Copies the name of the file that is included at `at`. false: there is none. */
@@ -94,16 +94,14 @@ static bool copy_substituted(struct zkl_slice line, size_t at, char name[ZKL_JVM
 static void search_line(struct zkl_slice line, zkl_jvm_mention_fn *each, void *user)
 {
     char name[ZKL_JVM_MENTION_MAX], value[ZKL_JVM_MENTION_MAX];
-    bool is_comment = false, is_in_property = false; /* there, a password may begin with '@' */
+    bool is_in_property = false; /* there, a password may begin with '@' */
     bool names_flags = false; /* other lines substitute process IDs and passwords */
     size_t client_end = 0;
     for (size_t at = 0; at + 2 < line.size; at++) {
         uint8_t before = at > 0 ? line.base[at - 1] : ' ';
-        if (line.base[at] == '#' && is_one_of(before, " \t\r")) is_comment = true;
-        if (line.base[at] == '\r') is_comment = false;
-        if (is_one_of(before, " \t\r")) is_in_property = false;
-        if (is_comment) continue;
-        if (at >= client_end && is_one_of(before, " \t\r;") && has_at(line, at, "CLIENT_JVMFLAGS"))
+        if (line.base[at] == '#' && is_one_of(before, " \t")) return;
+        if (is_one_of(before, " \t")) is_in_property = false;
+        if (at >= client_end && is_one_of(before, " \t;") && has_at(line, at, "CLIENT_JVMFLAGS"))
             client_end = copy_shell_word(line, at, WORD_ENDS, name);
         names_flags = names_flags || has_at(line, at, "FLAGS") || has_at(line, at, "_OPTS");
         if (!is_in_property && at >= client_end &&
