@@ -4,20 +4,18 @@
 #include "main/server/start_check.h"
 
 #include "main/server/auth_demands.h"
-#include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/stray_demands.h"
 #include "main/server/unread_flags.h"
 
-/* Unread flags do not stop a server that an earlier release runs with them: one whose directory zklua
- * has served, or one that is configured by options. */
+/* Unread flags do not stop a server that is configured by options: it replaces no Java server, so the
+ * variables in its environment may be meant for another program. */
 int zkl_start_check(const struct zkl_plan *plan, const struct zkl_jvm_flags *applied,
                     const struct zkl_installation *installation)
 {
     enum zkl_auth_verdict verdict = zkl_auth_demands_check(plan);
     bool has_options = plan->cfg_name == NULL && installation == NULL;
-    bool only_warns = verdict == ZKL_AUTH_MET &&
-                      (has_options || zkl_directory_was_served(plan->cfg.data_directory));
+    bool only_warns = verdict == ZKL_AUTH_MET && has_options;
     bool is_safe = zkl_unread_flags_check(plan, applied, installation, only_warns);
     is_safe = zkl_stray_demands_check(plan, applied) && is_safe;
     if (has_options) zkl_unread_flags_warn_service();

@@ -64,13 +64,14 @@ describe("what started release 0.3 #once", function()
     assert.matches("5: quorum.auth.enableSasl must be true or false", result.stderr, 1, true)
   end)
 
-  it("may be beside an unread demand for authentication, once it has served that directory", function()
-    local argv, demand = { ZKLUA, "server", configure() }, "-Dzookeeper.sessionRequireClientSASLAuth=true"
-    assert.equal(2, program.run(argv, { env = { JAVA_OPTS = demand } }).code)
+  it("is refused beside an unread demand for authentication, also on data that was served before", function()
+    local argv, env = { ZKLUA, "server", configure() }, { JAVA_OPTS = "-Dzookeeper.sessionRequireClientSASLAuth=true" }
     serve(argv)
-    write("environment", "JAVA_OPTS=" .. demand)
-    local log = serve(argv, { KAFKA_OPTS = demand })
-    assert.equal(2, select(2, log:gsub("warning: %S+ sets %-Dzookeeper.sessionRequireClientSASLAuth", "")))
+    stop()
+    local result = program.run(argv, { env = env })
+    assert.equal(2, result.code)
+    assert.matches("^zklua: JAVA_OPTS sets %-Dzookeeper.sessionRequireClientSASLAuth", result.stderr)
+    assert.matches("warning: JAVA_OPTS sets", serve({ ZKLUA, "server", "--data", dir, "--port", "0" }, env))
   end)
 
   it("may have the JAAS file of a client in its JVM flags, unless SASL is required", function()
