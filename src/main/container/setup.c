@@ -61,13 +61,6 @@ void zkl_setup_choose(struct zkl_setup *setup, const char *directory, const char
     } else {
         snprintf(named, sizeof named, "%s/%s", setup->directory, name);
     }
-    /* Health checks that were written for release 0.3 name ZKL_IMAGE_CFG, whichever file is used. */
-    if (strcmp(named, ZKL_IMAGE_CFG) == 0) {
-        snprintf(setup->directory, PATH_MAX, "%s", cfg_directory());
-        snprintf(usual, sizeof usual, "%s/zoo.cfg", setup->directory);
-        strcpy(named, usual);
-        is_named = false;
-    }
     if (!is_named && is_image_cfg_replaced()) {
         choose(setup, ZKL_SETUP_REPLACED, ZKL_IMAGE_CFG);
     } else if (zkl_setup_exists(named) || strcmp(named, usual) != 0 ||

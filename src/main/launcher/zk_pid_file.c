@@ -29,24 +29,17 @@ static bool is_apache_server(long pid)
     return found;
 }
 
-static long process_of(const char *pid_name)
+long zkl_service_process(const struct zkl_service *service)
 {
     char text[32] = "";
     struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-    int file = open(pid_name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int file = open(service->pid_name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (file < 0) return 0;
     bool is_locked = fcntl(file, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
     long written = read(file, text, sizeof text - 1) > 0 ? strtol(text, NULL, 10) : 0;
     close(file);
     if (is_locked) return (long)lock.l_pid;
     return written > 0 && is_apache_server(written) ? written : 0;
-}
-
-/* Release 0.3 writes the file in the data directory even if ZOOPIDFILE is set. */
-long zkl_service_process(const struct zkl_service *service)
-{
-    long pid = process_of(service->pid_name);
-    return pid != 0 ? pid : process_of(service->data_pid_name);
 }
 
 bool zkl_service_has_exited(long pid)

@@ -74,10 +74,9 @@ static void name_files(struct zkl_service *service)
 {
     const struct zkl_installation *installation = &service->installation;
     const char *data = service->plan.cfg.data_directory;
-    snprintf(service->data_pid_name, ZKL_SERVICE_PATH_MAX, "%s/" ZKL_PID_NAME, data);
+    snprintf(service->pid_name, ZKL_SERVICE_PATH_MAX, "%s/" ZKL_PID_NAME, data);
     snprintf(service->data_log_name, ZKL_SERVICE_PATH_MAX, "%s/" ZKL_SERVER_LOG_NAME, data);
-    strcpy(service->pid_name,
-           installation->pid_file[0] != '\0' ? installation->pid_file : service->data_pid_name);
+    if (installation->pid_file[0] != '\0') strcpy(service->pid_name, installation->pid_file);
     strcpy(service->log_name, service->data_log_name);
     if (installation->log_directory[0] == '\0') return;
     char own_host[HOST_NAME_MAX + 1] = "";

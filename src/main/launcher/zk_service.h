@@ -10,9 +10,8 @@ enum { ZKL_SERVICE_PATH_MAX = ZKL_ZOO_CFG_PATH_MAX + 512 };
 struct zkl_service {
     struct zkl_installation installation;
     struct zkl_plan plan;
-    char pid_name[ZKL_SERVICE_PATH_MAX];      /* ZOOPIDFILE, or else the next */
-    char data_pid_name[ZKL_SERVICE_PATH_MAX]; /* in the data directory */
-    char log_name[ZKL_SERVICE_PATH_MAX];      /* in the log directory, or else the next */
+    char pid_name[ZKL_SERVICE_PATH_MAX]; /* ZOOPIDFILE, or else in the data directory */
+    char log_name[ZKL_SERVICE_PATH_MAX]; /* in the log directory, or else the next */
     char data_log_name[ZKL_SERVICE_PATH_MAX];
 };
 
