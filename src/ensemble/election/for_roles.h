@@ -10,7 +10,7 @@ void zkl_election_settled(struct zkl_member *member, int64_t epoch); /* the lead
 int64_t zkl_election_wanted(const struct zkl_member *member, int64_t id);
 /* The last zxid of the log that the leader was elected with. */
 int64_t zkl_election_leader_zxid(const struct zkl_member *member);
-/* Whether this server's last election message showed that it runs zklua 0.5 or later. */
+/* Whether this server's last election message showed that it runs zklua. */
 bool zkl_election_sends_health(const struct zkl_member *member, int64_t id);
 
 #endif

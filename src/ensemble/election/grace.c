@@ -1,9 +1,9 @@
 /* Keeps sessions alive after an early failover.
  *
- * Apache ZooKeeper and zklua before 0.5 answer pings until syncLimit tells them that their leader
- * has lost its quorum. A leader that is elected sooner must not expire the sessions of their
- * clients, which still believe in their locks. So each such member `lingers` until that time is
- * over, or until it is heard looking for a leader. Meanwhile
+ * Apache ZooKeeper answers pings until syncLimit tells it that its leader has lost its quorum. A
+ * leader that is elected sooner must not expire the sessions of such a member's clients, which still
+ * believe in their locks. So each such member `lingers` until that time is over, or until it is heard
+ * looking for a leader. Meanwhile
  *
  *  - notifications carry the remaining time, so that the next leader knows it;
  *  - session timeouts at the leader count from the end of that time;

@@ -2,8 +2,7 @@
  * probe it, and that are a quorum without it, have been silent for failoverDelay and a tick.
  *
  * Its own clients are safe without this, because of their leases. But they could not write until
- * syncLimit, and a learner of release 0.5 has no leases: it answers reads for as long as it has a
- * leader.
+ * syncLimit, and an Apache learner has no leases: it answers reads for as long as it has a leader.
  *
  * The next leader's session timeouts can run from the start of that silence. So clients with short
  * timeouts are disconnected half a tick earlier, and are not held through the election. */

@@ -8,7 +8,7 @@
  * the leader does not apply it, and does not send the commit to the learner that forwarded the
  * request, until enough of the other voters have stored it. The evidence for that:
  *
- * - A zklua follower from 0.5 on sends a PING with the negated version of each list that it stores.
+ * - A zklua follower sends a PING with the negated version of each list that it stores.
  * - Every follower stores the commit before it acknowledges a later transaction. For the others, the
  *   leader writes an empty one.
  * - A leader that hands off can write nothing more. Those followers close the connection when they

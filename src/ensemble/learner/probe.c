@@ -11,7 +11,7 @@ void zkl_learner_probe(struct zkl_member *member)
 {
     const struct zkl_forward probe = { .kind = ZKL_FORWARD_REVALIDATE,
                                        .session_id = ZKL_SESSION_OF_PROBE };
-    /* zklua 0.4 would answer that only after its next commit, but not the question for pings. */
+    /* A leader that is not known to run zklua gets the question that a held ping asks instead. */
     if (!zkl_election_sends_health(member, member->leader_id)) {
         zkl_server_ask_leader(member->server);
         return;

@@ -41,7 +41,7 @@ void zkl_hello_write(struct zkl_writer *writer, int64_t id, struct zkl_slice hos
  * ZKL_E_CORRUPT: this is none. */
 int zkl_hello_read(const uint8_t *bytes, size_t size, struct zkl_hello *hello, size_t *hello_size);
 
-/* `config` is the member list. `extension` follows it; Apache ZooKeeper and zklua 0.3 ignore that. */
+/* `config` is the member list. `extension` follows it; Apache ZooKeeper ignores that. */
 void zkl_notice_write_extended(struct zkl_writer *writer, const struct zkl_notice *notice,
                                struct zkl_slice config, struct zkl_slice extension);
 /* Those bytes of a whole notification whose list is `config`. */
@@ -59,7 +59,7 @@ struct zkl_health {
     int32_t epoch;     /* this epoch */
 };
 void zkl_health_write(struct zkl_writer *writer, const struct zkl_health *health);
-/* false: the extension has none, so the sender is Apache ZooKeeper or zklua before 0.5. */
+/* false: the extension has none, so the sender is Apache ZooKeeper. */
 bool zkl_health_read(struct zkl_slice extension, struct zkl_health *health);
 
 /* As for the hello; ZKL_E_LIMIT: longer than any can be. */

@@ -3,8 +3,8 @@
  *
  * A leader proposes a value, and establishes it only after EVERY server in its member list has
  * stored it. Only established values are compared, and a member never replaces one. So the listed
- * members cannot have two: a quorum would not be enough, because Apache ZooKeeper, zklua 0.3 and
- * emptied disks forget the value. A leader without an established value proposes that of a learner.
+ * members cannot have two: a quorum would not be enough, because Apache ZooKeeper and emptied disks
+ * forget the value. A leader without an established value proposes that of a learner.
  *
  * It travels after the last field of a vote and of FOLLOWERINFO, where other implementations do not
  * look, and in ZKL_PACKET_IDENTITY, which only those receive that have sent it. */

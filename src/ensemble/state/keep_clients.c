@@ -24,7 +24,7 @@ static bool may_rejoin(const struct zkl_member *member)
 void zkl_member_stop_serving(struct zkl_member *member)
 {
     /* Clients may have left during a pause, with a write that is read before the end of their
-     * connection. Only a zklua leader from 0.5 on would have logged that. */
+     * connection. Only a zklua leader would have logged that. */
     bool was_paused = has_just_paused(member) || member->clock.now_ms < member->pause.wary_until_ms;
     if (may_rejoin(member) && !was_paused) {
         zkl_server_hold(member->server, member->clock);

@@ -9,8 +9,7 @@
  * The member drops all held clients if it may not rejoin (may_rejoin), needs a snapshot, truncates
  * its log, or was paused for more than a second as a learner. It drops a single client that waits for
  * a reconfig, is still authenticating, has moved its session, or was silent for two thirds of the
- * session timeout. After rejoining the same Apache or zklua 0.4 leader, it also drops each client
- * that writes. */
+ * session timeout. After rejoining the same Apache leader, it also drops each client that writes. */
 #ifndef ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
 #define ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
 

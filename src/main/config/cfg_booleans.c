@@ -47,7 +47,7 @@ bool zkl_cfg_read_bool(struct zkl_cfg_reader *reader, const struct zkl_cfg_key *
     }
     *yes = strcasecmp(value, "true") == 0;
     if (*yes && syntax == LOWERCASE_TRUE && strcmp(value, "true") != 0) {
-        *yes = reader->source == ZKL_CFG_FROM_FILE; /* as in release 0.3 */
+        *yes = reader->source == ZKL_CFG_FROM_FILE; /* a JVM flag is read as by Apache */
         if (*yes) {
             zkl_cfg_conclude(reader, ZKL_CFG_DIFFERS,
                              "%s=%s is read as true, but as false by Apache ZooKeeper: write %s=true",

@@ -55,7 +55,6 @@ enum zkl_cfg_flag {
     EMPTY_REFUSED = 1 << 8,
     EMPTY_IGNORED = 1 << 9,
 
-    /* Release 0.3 does not read these keys, and starts whatever their value is. */
     FORGIVING = 1 << 10,     /* an invalid value is ignored with a note */
     FORGIVING_OFF = 1 << 11, /* the same, if the value is empty or plainly means false */
 

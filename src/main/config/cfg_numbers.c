@@ -32,7 +32,7 @@ bool zkl_cfg_parse_number(enum zkl_cfg_syntax syntax, const char *text, int64_t 
     return is_long || (*number >= INT32_MIN && *number <= INT32_MAX);
 }
 
-/* A decimal number in zoo.cfg keeps the meaning that it has in release 0.3. */
+/* Reports a decimal number in zoo.cfg that means something else to Apache ZooKeeper. */
 static void note_difference(struct zkl_cfg_reader *reader, const struct zkl_cfg_key *row,
                             const char *value, int64_t decimal)
 {

@@ -134,7 +134,7 @@ bool zkl_setup_prepare(const struct zkl_setup *setup)
 {
     struct directories directories = { "", "" };
     bool is_official = setup->kind == ZKL_SETUP_EXISTING || setup->kind == ZKL_SETUP_GENERATED;
-    /* The image of release 0.3 reads no variable, and an upgrade must not stop its servers. */
+    /* Foreign variables must not stop the restart of a server that has run without reading them. */
     bool is_first_start = setup->kind == ZKL_SETUP_BUILT_IN &&
                           !zkl_directory_was_served(zkl_variable(environ, "ZOO_DATA_DIR"));
     bool may_refuse = is_first_start || setup->kind == ZKL_SETUP_GENERATED;

@@ -46,7 +46,7 @@ static bool has_data(const char *directory)
     return access(name, F_OK) == 0;
 }
 
-/* Without a zoo.cfg, release 0.3 starts the default server. That is a mistake on a host that has a
+/* Without a zoo.cfg, the default server starts. That is a mistake on a host that has a
  * packaged configuration, unless the default server has data already. */
 static int plan_default_server(struct zkl_service *service, bool starts)
 {

@@ -1,5 +1,5 @@
 /* Reads and writes zklua.auth, the record of the authentication that a data directory is served with.
- * It lies beside version-2, where neither Apache ZooKeeper nor release 0.4 looks. Format version 1:
+ * It lies beside version-2, where Apache ZooKeeper does not look. Format version 1:
  *
  *     zklua.auth 1
  *     KEY DETAIL SOURCE      one line for each requirement

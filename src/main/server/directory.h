@@ -9,7 +9,7 @@
 int zkl_directory_check(const char *name);
 int zkl_directory_salvage(const char *name, const char *out);
 
-/* Whether a zklua server, of any release, has run on this data directory. */
+/* Whether a zklua server has run on this data directory. */
 bool zkl_directory_was_served(const char *data);
 
 /* What every command about a directory begins with: where that is, and whether it is all of it. */

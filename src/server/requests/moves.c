@@ -7,7 +7,7 @@
  *
  *   - A leader logs every move of a session to another server, as an error transaction that names that
  *     server in its cxid. The client gets no reply there until this is committed.
- *   - Apache ZooKeeper and zklua 0.4 log no moves. Under them, a move shows only as a transaction of the
+ *   - Apache ZooKeeper logs no moves. Under its leader, a move shows only as a transaction of the
  *     session that no client of this server has requested, or as a long silence on the connection. */
 #include "server/requests/requests.h"
 

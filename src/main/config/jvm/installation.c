@@ -39,8 +39,8 @@ static bool may_exist(const char *name)
     return lstat(name, &about) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
-/* A name without a slash is in the configuration directory for Apache's script, and in the working
- * directory for release 0.3. If both have it, a directory that was named wins. */
+/* A name without a slash is in the configuration directory, as for Apache's script, or in the working
+ * directory. If both have it, a directory that was named wins. */
 static bool choose_argument(struct zkl_installation *installation, const char *name,
                             bool is_directory_named)
 {
@@ -173,7 +173,7 @@ bool zkl_installation_find(struct zkl_installation *installation,
     const char *logs = zkl_env_get(env, "ZOO_LOG_DIR"), *argument = or_empty(query->cfg_name);
     if (!choose_cfg(installation, argument, named[0] != '\0' || env->sourced_count > 0))
         return false;
-    /* Release 0.3 logs beside the data, and knew only a zoo.cfg that is given as it is. */
+    /* With a zoo.cfg that is given by its path, the log stays beside the data. */
     bool logs_beside_bin = logs[0] == '\0' && is_tarball &&
                            strcmp(installation->cfg_name, argument) != 0;
     return set_path(installation, installation->log_directory, logs_beside_bin ? bin : logs,
