@@ -178,7 +178,8 @@ static bool has_value(const char *word, const char *value, int *status)
                                          "--cert",         "--key",    "--ca",   "--port" };
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         if (strcmp(word, words[i]) != 0) continue;
-        if (value == NULL || value[0] == '\0') *status = zkl_misused("%s needs a value", word);
+        if (value == NULL || value[0] == '\0' || strncmp(value, "--", 2) == 0)
+            *status = zkl_misused("%s needs a value", word);
         return true;
     }
     return false;
@@ -210,16 +211,18 @@ static bool has_word(int argc, char **argv, const char *word)
     return false;
 }
 
-/* Warns about history options where the server keeps no history. */
-static void warn_if_no_history(int argc, char **argv, const struct zkl_plan *plan)
+/* Rejects an option that asks for history where the server keeps none. */
+static int check_history(int argc, char **argv, const struct zkl_plan *plan)
 {
     bool is_off = plan->cfg.history_ms == 0;
     if (plan->memory && !is_off && has_word(argc, argv, "--history"))
-        zkl_complain("warning: --history has no effect with --memory");
-    if ((plan->memory || is_off) && has_word(argc, argv, "--history-size")) {
-        zkl_complain("warning: --history-size has no effect with %s",
-                     plan->memory ? "--memory" : "--history 0");
+        return zkl_misused("--history has no effect with --memory: remove one of them");
+    if ((plan->memory || is_off) && plan->cfg.history_bytes > 0 &&
+        has_word(argc, argv, "--history-size")) {
+        return zkl_misused("--history-size has no effect with %s: remove one of them",
+                           plan->memory ? "--memory" : "--history 0");
     }
+    return ZKL_EXIT_OK;
 }
 
 /* --history and --history-size. */
@@ -249,7 +252,6 @@ static int plan_http(struct zkl_plan *plan, const char *address)
         strncmp(address, "unix:", 5) == 0 || (size_t)(colon - address) >= sizeof host) {
         return zkl_misused("--http takes HOST:PORT, not '%s'", address);
     }
-    if (plan->admin.port_count > 0) return zkl_misused("--http may be given only once");
     snprintf(host, sizeof host, "%.*s", (int)(colon - address), address);
     zkl_plan_http(plan, host, atoi(colon + 1), ZKL_TOPIC_COMMANDS | ZKL_TOPIC_METRICS);
     if (zkl_listen_address_is_local(address)) return ZKL_EXIT_OK;
@@ -342,7 +344,7 @@ static int reject_option(const char *word)
 static int run_options(int argc, char **argv, struct zkl_plan *plan)
 {
     zkl_plan_command_defaults(plan);
-    const char *data = NULL;
+    const char *data = NULL, *http = NULL;
     bool open = false, has_listen = false, has_port = false;
     for (int i = 1; i < argc; i++) {
         const char *word = argv[i];
@@ -366,7 +368,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         } else if (strcmp(word, "--audit") == 0) {
             status = plan_audit(plan, value);
         } else if (strcmp(word, "--http") == 0) {
-            status = plan_http(plan, value);
+            http = value;
         } else if (strcmp(word, "--open") == 0) {
             open = true;
         } else if (strcmp(word, "--password-file") == 0) {
@@ -396,7 +398,9 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
     if (open && plan->cfg.users_file[0] != '\0') {
         return zkl_misused("--open and --password-file cannot be used together");
     }
-    int status = plan_tls(plan);
+    int status = check_history(argc, argv, plan);
+    if (status == ZKL_EXIT_OK && http != NULL) status = plan_http(plan, http);
+    if (status == ZKL_EXIT_OK) status = plan_tls(plan);
     if (status == ZKL_EXIT_OK) status = zkl_admission_plan(plan, open);
     if (status != ZKL_EXIT_OK) return status;
     zkl_admission_words(plan);
@@ -412,7 +416,6 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         if (status != ZKL_EXIT_OK) return status;
     }
     plan->is_open = open;
-    warn_if_no_history(argc, argv, plan);
     status = zkl_start_check(plan, NULL, NULL);
     return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
 }
@@ -432,7 +435,7 @@ static int run_local(int argc, char **argv, struct zkl_plan *plan)
         if (status == ZKL_EXIT_OK) status = plan_history(plan, word, value);
         if (status == ZKL_EXIT_OK) warn_if_repeated(argc, argv, at, 1);
     }
-    if (status == ZKL_EXIT_OK) warn_if_no_history(argc, argv, plan);
+    if (status == ZKL_EXIT_OK) status = check_history(argc, argv, plan);
     /* It has no jute.maxbuffer to raise, so the clients' request_max decides. */
     plan->cfg.request_size_max = ZKL_REQUEST_SIZE_LIMIT;
     return status == ZKL_EXIT_OK ? zkl_local_main(directory, plan) : status;
@@ -473,13 +476,17 @@ static int run_zoo_cfg(int argc, char **argv, struct zkl_plan *plan)
     return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
 }
 
-/* As a variable leaves one that was not set; "" and "/version-2" is nobody's. */
-static bool has_empty(int argc, char **argv, int first)
+/* Rejects an option, and the empty name that a variable leaves if it is not set. */
+static int check_directory_names(int argc, char **argv, int first)
 {
-    for (int i = first; i < argc; i++) {
-        if (argv[i][0] == '\0') return true;
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    for (int i = 2; i < argc; i++) {
+        if (argv[i][0] == '-')
+            return zkl_misused("%s cannot be used with %s", show_option(argv[i], shown), argv[1]);
+        if (i >= first && argv[i][0] == '\0')
+            return zkl_misused("%s: the directory name is empty", argv[1]);
     }
-    return false;
+    return ZKL_EXIT_OK;
 }
 
 /* One of the commands about a directory: false, if it is none. */
@@ -491,14 +498,14 @@ static bool run_command(int argc, char **argv, int *status)
     bool to_ensemble = strcmp(word, "--to-ensemble") == 0;
     if (!check && !salvage && !to_ensemble) return false;
     int wanted = check ? 1 : salvage ? 2 : 3;
+    *status = check_directory_names(argc, argv, to_ensemble ? 3 : 2);
+    if (*status != ZKL_EXIT_OK) return true;
     if (argc - 2 != wanted) {
         *status = zkl_misused("%s takes %s", word,
                               check     ? "one directory"
                               : salvage ? "a data directory and an output directory"
                                         : "a list of hosts, a data directory and an output "
                                           "directory");
-    } else if (has_empty(argc, argv, to_ensemble ? 3 : 2)) {
-        *status = zkl_misused("%s: the directory name is empty", word);
     } else if (check) {
         *status = zkl_directory_check(argv[2]);
     } else if (salvage) {
