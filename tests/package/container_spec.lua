@@ -122,7 +122,7 @@ describe("the container #once", function()
     assert.not_matches(":2181", container:stop())
   end)
 
-  describe("as in release 0.3", function()
+  describe("with /etc/zookeeper/zoo.cfg", function()
     it("serves clients and metrics without any setting, and is healthy only then", function()
       local data = volume()
       local container = host:create({ mounts = { ["/data"] = data } })

@@ -47,7 +47,7 @@ local function revalidate(stage, learner, id, timeout)
   stage:turn()
 end
 
---- What a zklua learner sends for the pings of these sessions. zklua 0.4 sends the flags 0.
+--- What a zklua learner sends for the pings of these sessions.
 local function ask_for_pings(stage, learner, sessions, flags)
   local touches = {}
   for i, id in ipairs(sessions) do
@@ -240,7 +240,7 @@ for _, options in ipairs({ { id = 2 }, { id = 6, observer = true } }) do
     end)
 
     for name, case in pairs({
-      ["it is zklua 0.4"] = { flags = 0, others = 0 },
+      ["it sends the flags 0"] = { flags = 0, others = 0 },
       ["the list is full"] = { flags = LISTS_ENDED, others = 4096 },
     }) do
       it("gets the end of a session that it reported first if " .. name, function()

@@ -10,12 +10,12 @@ describe("an ensemble #once", function()
   local members
 
   -- Server 3 leads.
-  local function start(settings, env)
+  local function start(settings)
     members = Processes.new(settings)
-    members:start(3, ALL, { env = env })
-    members:start(2, ALL, { env = env })
+    members:start(3, ALL)
+    members:start(2, ALL)
     assert.equal(3, members:leader({ 2, 3 }))
-    members:start(1, ALL, { env = env })
+    members:start(1, ALL)
     members:leader(ALL)
   end
 
@@ -28,7 +28,7 @@ describe("an ensemble #once", function()
     ["the default"] = { "syncLimit=2000", limit = "failoverDelay" },
   }) do
     it(("with %s replaces a paused leader after %s #slow"):format(name, case.limit), function()
-      start(case[1], case[2])
+      start(case[1])
       local leader = members:leader(ALL)
       members.running[leader]:kill("sigstop")
       assert.equal(case.limit, members.running[leader % 3 + 1]:says("no response[%a ]* within (%a+)%A", "stderr"))

@@ -1,4 +1,4 @@
--- Files and variables with which release 0.3 started, although it had no use for them or read them loosely.
+-- Which faults in its settings, JVM flags and password files stop a server, and which do not.
 local file = require("support.file")
 local ports = require("support.ports")
 local program = require("support.program")
@@ -7,7 +7,7 @@ local zkserver = require("support.zkserver")
 
 local ZKLUA = program.zklua()
 
-describe("what started release 0.3 #once", function()
+describe("a server #once", function()
   local dir, port, running
 
   local function write(name, text)
@@ -39,7 +39,7 @@ describe("what started release 0.3 #once", function()
   end
 
   before_each(function()
-    dir, port = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-upgrade-XXXXXX")), ports.reserve(1)[1]
+    dir, port = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-start-XXXXXX")), ports.reserve(1)[1]
     assert(uv.fs_mkdir(dir .. "/bin", 448))
     assert(uv.fs_symlink(ZKLUA, dir .. "/bin/zkServer.sh"))
   end)
@@ -49,14 +49,7 @@ describe("what started release 0.3 #once", function()
     program.run({ "rm", "-rf", dir })
   end)
 
-  it("must not miss a key that turns quorum authentication on for members, as in that release", function()
-    for _, members in ipairs({ "server.1=a:1:2\nserver.2=b:1:2", "dynamicConfigFile=" .. write("members", "") }) do
-      local result = program.run({ ZKLUA, "server", configure("quorum.auth.enableSASL=true\n" .. members) })
-      assert.matches("did you mean 'quorum.auth.enableSasl'? That key protects", result.stderr, 1, true)
-    end
-  end)
-
-  it("may have a malformed value for a key that it did not read, unless that asks for protection", function()
+  it("ignores a malformed value of a forgiving key, unless that asks for protection", function()
     local log = serve({ ZKLUA, "server", configure("localSessionsEnabled=yes\nlocalSessionsUpgradingEnabled=\n"
       .. "observerMasterPort=\nquorum.auth.enableSasl=no\nquorum.auth.serverRequireSasl=") })
     assert.equal(5, select(2, log:gsub("note: %S+ is ignored: %S+ must be", "")))

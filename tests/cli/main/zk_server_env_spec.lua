@@ -87,7 +87,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.equal("-Da=print-cmd /bin/../other/two.cfg", (command({}, "print-cmd")))
   end)
 
-  it("still takes a plain name from the working directory, as release 0.3 does", function()
+  it("takes a plain name from the working directory", function()
     configure("zoo.cfg")
     local arguments, messages = command({}, "print-cmd", "zoo.cfg")
     assert.equal("zoo.cfg", arguments)
@@ -463,6 +463,12 @@ describe("zkServer.sh in an Apache installation #once", function()
       assert.equal(class == "Other" and 9 or 15, running:finish().signal)
       running = nil
     end
+  end)
+
+  it("looks for no other pid file than ZOOPIDFILE", function()
+    serve({})
+    assert.matches("no zookeeper to stop", script({ ZOOPIDFILE = root .. "/pid" }, "stop").stdout)
+    assert.matches("STOPPED", script({}, "stop").stdout)
   end)
 
   it("waits for the exit of Apache's server, which loses its command line before it closes its ports #heavy", function()

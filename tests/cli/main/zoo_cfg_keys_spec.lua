@@ -119,6 +119,8 @@ describe("the keys of zoo.cfg", function()
       sslQuorom = "sslQuorum", secureClientProt = "secureClientPort",
       ["enforce.auth.enable"] = "enforce.auth.enabled", ["ssl.truststore.location"] = "ssl.trustStore.location",
       ["zookeeper.sessionRequireClientSaslAuth"] = "sessionRequireClientSASLAuth",
+      ["admin.serverAdress"] = "admin.serverAddress", ["metricsProvider.httpHots"] = "metricsProvider.httpHost",
+      ["quorum.auth.enableSASL"] = "quorum.auth.enableSasl",
     }) do
       has(messages(name .. "=a:1:2\nserver.1=b:1:2"),
         ("zoo.cfg:4: unknown key '%s': did you mean '%s'? That key"):format(name, meant))
