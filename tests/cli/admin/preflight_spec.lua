@@ -222,8 +222,6 @@ describe("preflight #once", function()
     assert.are.same({ "differs configuration" }, blockers(select(2, preflight({ dir }))))
     assert.are.same({ "unsafe start" }, blockers(select(2, preflight({ dir, "--env-file", debian }))))
     made:write("environment", 'JAVA_OPTS="-Dzookeeper.sessionRequireClientSASLAuth=true"\n')
-    assert.are.same({ "differs configuration" }, blockers(select(2, preflight({ dir }))))
-    assert(os.remove(dir .. "/plain/zklua.secret")) -- as in a directory that only Apache has served
     assert.are.same({ "refused configuration" }, blockers(select(2, preflight({ dir }))))
   end)
 

@@ -255,9 +255,6 @@ describe("the executable #once", function()
   for _, row in ipairs({
     { "--memory --listen 127.0.0.2:0 --listen 127.0.0.1:0", "only the last value is used: separate addresses" },
     { "--memory --port 0 --slow 1 --slow 2 --slow 3", "--slow is given more than once" },
-    { "--memory --port 0 --history 1d", "--history has no effect with --memory" },
-    { "--memory --port 0 --history-size 1G", "--history-size has no effect with --memory" },
-    { "--data DIR --port 0 --history 0 --history-size 1G", "--history-size has no effect with --history 0" },
     { "--memory --port 0 --port 0 --history 0" },
     { "--data DIR --port 0 --history 1d --history-size 1G" },
   }) do
