@@ -46,7 +46,7 @@ if(ZKLUA_DEVELOPER)
     ZKLUA_SOURCE_TREE="${PROJECT_SOURCE_DIR}")
 endif()
 target_link_libraries(zklua PRIVATE zklua_binding zklua_platform zklua_uv zklua_core zklua_options
-  zklua::luv zklua::cjson zklua::lua zklua::crypto zklua::zlib)
+  zklua::luv zklua::cjson zklua::lua zklua::crypto zklua::zlib zklua::utf8proc)
 zklua_link_executable(zklua)
 if(ZKLUA_SANITIZE_THREADS)
   target_sources(zklua PRIVATE tests/support/threads/visible_close.c)

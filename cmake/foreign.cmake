@@ -1,6 +1,7 @@
 # Third-party code in the executable. FOREIGN gets the files for the web UI, which are written only when they change.
 set(FOREIGN ${PROJECT_BINARY_DIR}/foreign/page)
-set(packages liblua5.4-dev lua-luv-dev libuv1-dev lua-cjson-dev lua-argparse libssl-dev zlib1g-dev libdeflate-dev)
+set(packages liblua5.4-dev lua-luv-dev libuv1-dev lua-cjson-dev lua-argparse libssl-dev zlib1g-dev libdeflate-dev
+  libutf8proc-dev)
 if(TARGET zklua::llhttp)
   list(APPEND packages libllhttp-dev)
 else()
@@ -10,7 +11,7 @@ if(ZKLUA_DYGRAPHS)
   list(APPEND packages libjs-dygraphs)
 endif()
 zklua_licences(${FOREIGN}/licences.txt ZKLUA_PACKAGES
-  "Lua, luv, libuv, lua-cjson, argparse, OpenSSL, zlib, libdeflate and llhttp" ${packages})
+  "Lua, luv, libuv, lua-cjson, argparse, OpenSSL, zlib, libdeflate, utf8proc and llhttp" ${packages})
 
 if(ZKLUA_DYGRAPHS)
   find_file(style NAMES dygraph.min.css dygraph.css PATHS ${ZKLUA_DYGRAPHS} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH

@@ -377,7 +377,7 @@ end
 local OF_THE_EXECUTABLE = {
   ["zklua.changes"] = true, ["zklua.command"] = true, ["zklua.http"] = true, ["zklua.line_editor"] = true,
   ["zklua.installation"] = true,
-  ["zklua.past"] = true,
+  ["zklua.past"] = true, ["zklua.text"] = true,
 }
 
 local function lua_group(name)

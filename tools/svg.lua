@@ -1,6 +1,6 @@
 --- Draws what a terminal shows, text with its colours, as an SVG. The text stays text. A page that is
 --- dark gets it dark, by the reader's own preference.
-local width = require "zklua.cli.display.widths"
+local width = require("zklua.text").width
 
 local M = {}
 

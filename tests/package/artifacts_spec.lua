@@ -19,7 +19,7 @@ local TRIPLETS = { [NATIVE] = NATIVE_TRIPLET, amd64 = "x86_64-linux-gnu", arm64 
 local ARCHITECTURES = ARTIFACTS and { "amd64", "arm64" } or { NATIVE }
 -- By package: the Debian packages whose code it contains.
 local THIRD_PARTY = {
-  zklua = "liblua5.4 lua-luv libuv1 lua-cjson lua-argparse libssl zlib1g libdeflate llhttp dygraphs",
+  zklua = "liblua5.4 lua-luv libuv1 lua-cjson lua-argparse libssl zlib1g libdeflate libutf8proc llhttp dygraphs",
   ["lua-zklua"] = "libssl libdeflate", libzklua0 = "", ["libzklua-dev"] = "",
 }
 

@@ -163,7 +163,8 @@ describe("CMake #once", function()
         -DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY]], root)
     assert.equal(1, result.code)
     local text = result.stdout:gsub("%s+", " ")
-    for _, package in ipairs({ "libssl-dev", "libdeflate-dev", "liblua5.4-dev", "lua-luv-dev", "libuv1-dev" }) do
+    for _, package in ipairs({ "libssl-dev", "libdeflate-dev", "liblua5.4-dev", "lua-luv-dev", "libuv1-dev",
+      "libutf8proc-dev" }) do
       assert.matches("was not found. Install it (on Debian: " .. package, text, 1, true)
     end
   end)

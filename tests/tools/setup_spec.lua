@@ -127,7 +127,7 @@ describe("tools/setup #once", function()
     end
 
     it("names the libraries and succeeds", function()
-      assert.matches("libuv, OpenSSL 3 or 4, zlib, libdeflate and llhttp", without_apt(), 1, true)
+      assert.matches("libuv, OpenSSL 3 or 4, zlib, libdeflate, utf8proc and llhttp", without_apt(), 1, true)
       assert.matches("Debian packages: lua%-busted .* nginx ", without_apt("--tests"))
     end)
 

@@ -54,6 +54,7 @@ describe("text for a terminal", function()
   for text, width in pairs({
     [""] = 0, abc = 3, ["größe"] = 5, ["日本語"] = 6, ["e\204\129te\204\129"] = 3, ["🎉"] = 2, ["한글"] = 4,
     ["\27[1;31mred\27[0m"] = 3, ["שלום"] = 4, ["\240\160\128\128"] = 2,
+    ["किताब"] = 5, ["\225\132\146\225\133\161\225\134\171"] = 2, ["a\255\195"] = 3, -- 한 as three letters
   }) do
     it(("takes %d columns for %s"):format(width, text), function()
       assert.equal(width, visible.width(text))

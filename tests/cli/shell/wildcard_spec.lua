@@ -5,7 +5,8 @@ local wildcard = require "zklua.cli.shell.wildcard"
 describe("a wildcard", function()
   it("matches what it matches in bash #once", function()
     local names, patterns = {}, {}
-    for name in ([[a b k z A 1 - ] [ ^ ! * ? \ % : _ é É я 你 € 😀 ab a1 a[1] a] [a [] [!] [^] a-c a\b é1 keep .a]])
+    for name in ([[a b k z A 1 - ] [ ^ ! * ? \ % : _ é É я 你 € 😀 Ệ ệ Ա ա ، ab a1 a[1] a]
+      [a [] [!] [^] a-c a\b é1 keep .a]])
       :gmatch("%S+") do
       names[#names + 1] = name
     end
@@ -41,6 +42,7 @@ describe("a wildcard", function()
   it("does not take exponential time, or fail on bytes that are not UTF-8", function()
     assert.is_false(wildcard.matcher(("*a"):rep(40) .. "b")(("a"):rep(200)))
     assert.is_true(wildcard.matcher("[\255]?\\")("\255\195\\"))
+    assert.is_false(wildcard.matcher("[[:print:][:cntrl:]]")("\255"))
   end)
 end)
 

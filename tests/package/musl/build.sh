@@ -10,7 +10,7 @@ library() { sed -n "s/^ZKLUA_LIBRARY_$1:FILEPATH=//p" "$build/CMakeCache.txt"; }
 mkdir -p include/openssl lib
 cp /usr/include/openssl/* "/usr/include/$(cc -print-multiarch)/openssl/"* include/openssl
 cp -R /usr/include/lua5.4/* "/usr/include/$(cc -print-multiarch)/lua5.4-deb-multiarch.h" /usr/include/libdeflate.h \
-    /usr/include/zlib.h /usr/include/zconf.h /usr/include/uv.h /usr/include/uv include
+    /usr/include/zlib.h /usr/include/zconf.h /usr/include/utf8proc.h /usr/include/uv.h /usr/include/uv include
 
 # convert ARCHIVE NAME copies an archive to lib/NAME.a, and maps glibc's variants of each function (large files,
 # fortified, C23) to the standard one. One run of objcopy cannot give two symbols the same name, so there are two.

@@ -39,7 +39,7 @@ end
 
 -- Goes over a line by characters: visit(bytes before it, its columns) until that returns true.
 local function each_character(text, visit)
-  local width_of, at = require "zklua.cli.display.widths", 1
+  local width_of, at = require("zklua.text").width, 1
   while at <= #text do
     local _, colour = text:find("^" .. COLOUR, at)
     local size = colour and colour - at + 1 or utf8.size(text, at) or 1

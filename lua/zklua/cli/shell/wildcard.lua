@@ -26,43 +26,19 @@ end
 local ASCII = { alpha = "%a", digit = "%d", alnum = "%w", upper = "%u", lower = "%l", space = "%s", blank = "[ \t]",
   punct = "%p", cntrl = "%c", xdigit = "%x", graph = "[!-~]", print = "[ -~]", word = "[%w_]", ascii = "." }
 
--- Ranges of code points: first, last, and a step where upper and lower case alternate. Case is known for Latin-1,
--- Latin Extended-A, Greek and Cyrillic; outside ASCII, whatever is not a space or a symbol counts as a letter.
-local UPPER = { { 0xC0, 0xD6 }, { 0xD8, 0xDE }, { 0x100, 0x136, 2 }, { 0x139, 0x147, 2 }, { 0x14A, 0x178, 2 },
-  { 0x179, 0x17D, 2 }, { 0x386, 0x386 }, { 0x388, 0x38F }, { 0x391, 0x3AB }, { 0x400, 0x42F }, { 0x460, 0x480, 2 },
-  { 0x48A, 0x4BE, 2 } }
-local CASED = { { 0xAA, 0xAA }, { 0xB5, 0xB5 }, { 0xBA, 0xBA }, { 0xC0, 0x17F }, { 0x386, 0x3CE }, { 0x400, 0x481 },
-  { 0x48A, 0x4BF } }
-local SPACES = { { 0x1680, 0x1680 }, { 0x2000, 0x2006 }, { 0x2008, 0x200A }, { 0x205F, 0x205F }, { 0x3000, 0x3000 } }
-local SYMBOLS = { { 0xA0, 0xA9 }, { 0xAB, 0xB4 }, { 0xB6, 0xB9 }, { 0xBB, 0xBF }, { 0xD7, 0xD7 }, { 0xF7, 0xF7 },
-  { 0x300, 0x36F }, { 0x2000, 0x2BFF }, { 0x3001, 0x3004 }, { 0x3008, 0x3020 }, { 0xFF01, 0xFF0F },
-  { 0xFF1A, 0xFF20 }, { 0x1F000, 0x1FAFF } }
-
-local function within(ranges, code)
-  for _, range in ipairs(ranges) do
-    if code >= range[1] and code <= range[2] and (code - range[1]) % (range[3] or 1) == 0 then
-      return true
-    end
-  end
-  return false
-end
+-- The Unicode categories of each class, outside ASCII. As in bash, a no-break space is punctuation.
+local LETTERS, SYMBOLS = "Lu Ll Lt Lm Lo Mn Mc Me Nd Nl ", "Pc Pd Ps Pe Pi Pf Po Sm Sc Sk So No Cf Co Cn "
+local CATEGORIES = { alpha = LETTERS, alnum = LETTERS, word = LETTERS, upper = "Lu Lt", lower = "Ll", blank = "Zs",
+  space = "Zs Zl Zp", cntrl = "Cc", punct = SYMBOLS, graph = LETTERS .. SYMBOLS, print = LETTERS .. SYMBOLS .. "Zs" }
+local NO_BREAK = { [0xA0] = "Po", [0x2007] = "Po", [0x202F] = "Po" }
 
 local function in_class(class, char)
   local code = code_of(char)
   if code < 0x80 then
     return ASCII[class] ~= nil and char:find(ASCII[class]) ~= nil
-  elseif code < 0xA0 or code >= INVALID then
-    return class == "cntrl" and code < 0xA0
-  elseif within(SPACES, code) then
-    return class == "space" or class == "blank" or class == "print"
-  elseif class == "graph" or class == "print" then
-    return true
-  elseif within(SYMBOLS, code) then
-    return class == "punct"
-  elseif class == "upper" or class == "lower" then
-    return within(CASED, code) and within(UPPER, code) == (class == "upper")
   end
-  return class == "alpha" or class == "alnum" or class == "word"
+  local category = NO_BREAK[code] or require("zklua.text").category(code)
+  return code < INVALID and (CATEGORIES[class] or ""):find(category) ~= nil
 end
 
 -- Patterns ---------------------------------------------------------------------
@@ -133,7 +109,10 @@ local function accepts(item, char)
   if type(item) ~= "table" then
     return item == char
   end
-  local is_member = within(item.ranges, code_of(char))
+  local code, is_member = code_of(char), false
+  for _, range in ipairs(item.ranges) do
+    is_member = is_member or code >= range[1] and code <= range[2]
+  end
   for _, class in ipairs(item.classes) do
     is_member = is_member or in_class(class, char)
   end
