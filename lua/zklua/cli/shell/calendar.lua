@@ -4,185 +4,87 @@ local M = {}
 
 local HOUR, DAY = 3600, 86400
 local OFFSET_MAX = 14 * HOUR -- no time zone is further from UTC
-
-local MONTHS = { "january", "february", "march", "april", "may", "june", "july", "august", "september", "october",
-  "november", "december" }
-local WEEKDAYS = { "thursday", "friday", "saturday", "sunday", "monday", "tuesday", "wednesday" } -- from 1970-01-01
 local DAYS_BACK = { today = 0, yesterday = 1 }
 local UTC = { z = true, utc = true, gmt = true }
 
--- Returns the index of the name that `word` is, or abbreviates to three letters or more.
-local function index_of(names, word)
-  for i, name in ipairs(names) do
-    if #word >= 3 and name:sub(1, #word) == word then
-      return i
-    end
+-- The formats for strptime, without a fraction or a zone, for which glibc and musl have no common conversion. `_`
+-- stands for a space, which would also match nothing. The first format is that of zkCli.sh and `date`.
+local FORMATS = { "%a_%b_%d_%H:%M:%S_%Y", "%Y-%m-%d", "%d_%b_%Y" }
+for _, date in ipairs({ "", "%Y-%m-%d_", "%d_%b_%Y_" }) do
+  for _, clock in ipairs({ "%H:%M", "%H:%M:%S", "%I:%M_%p", "%I:%M:%S_%p" }) do
+    FORMATS[#FORMATS + 1] = date .. clock
   end
 end
 
--- Returns the days since 1970 of a Gregorian date.
-local function days(year, month, day)
-  year = month <= 2 and year - 1 or year
-  local era = math.floor(year / 400)
-  local of_era = year - era * 400
-  local of_year = math.floor((153 * (month + (month > 2 and -3 or 9)) + 2) / 5) + day - 1
-  return era * 146097 + of_era * 365 + math.floor(of_era / 4) - math.floor(of_era / 100) + of_year - 719468
+--- Returns the seconds of "z", "+01", "+0100", "+01:00" or "gmt+01:00", or nil.
+---@param zone string
+---@return integer|nil
+local function offset_of(zone)
+  local sign, hours, minutes = zone:gsub("^gmt", ""):gsub("^[+-]%d%d$", "%000"):match("^([+-])(%d%d):?([0-5]%d)$")
+  local seconds = sign and hours * HOUR + minutes * 60
+  return UTC[zone] and 0 or seconds and seconds <= OFFSET_MAX and (sign == "+" and seconds or -seconds) or nil
 end
 
--- Returns the local time zone's offset from UTC at an instant, in seconds.
+--- Returns the local time zone's offset from UTC at an instant, in seconds.
+---@param seconds number
+---@return integer
 local function offset_at(seconds)
-  local t = os.date("*t", seconds)
-  return days(t.year, t.month, t.day) * DAY + t.hour * HOUR + t.min * 60 + t.sec - seconds
+  return offset_of(tostring(os.date("%z", seconds))) or 0
 end
 
-local function offset_text(offset)
-  local minutes = math.floor(math.abs(offset) / 60)
-  return ("%s%02d:%02d"):format(offset < 0 and "-" or "+", math.floor(minutes / 60), minutes % 60)
-end
+---@class cli.WrittenTime
+---@field format string
+---@field seconds integer  since 1970, as if the zone were UTC; without a date, since midnight
+---@field day integer
+---@field weekday integer
+---@field fraction number
+---@field has_clock boolean
+---@field back integer|nil  days before today
+---@field offset integer|nil
+---@field zone string|nil  a name that is not UTC
 
--- Syntax ---------------------------------------------------------------------
-
--- Takes the time of day, with am or pm and a numeric offset, out of `text`. Returns the rest.
-local function take_clock(text, fields)
-  local before, hour, minute, rest = text:match("^(.-)%f[%d](%d%d?):(%d%d)%f[%D](.*)$")
-  if not hour then
-    before, hour, rest = text:match("^(.-)%f[%w](%d%d?)( ?[ap]m%f[%W].*)$")
-  end
-  if not hour then
-    return text
-  end
-  local function take(pattern)
-    local _, last, first, second, third = rest:find(pattern)
-    rest = rest:sub((last or 0) + 1)
-    return first, second, third
-  end
-  fields.hour, fields.minute = tonumber(hour), tonumber(minute or 0)
-  fields.second = tonumber(take("^:(%d%d)%f[%D]") or "")
-  fields.fraction = fields.second and tonumber("0." .. (take("^[.,](%d+)") or "0"))
-  fields.half = take("^ ?([ap])m%f[%W]")
-  for _, zone in ipairs({ "^ ?utc", "^ ?gmt" }) do
-    rest = rest:gsub(zone .. "([+-])(%d)%f[%D]", "%10%2"):gsub(zone .. "([+-])", "%1")
-  end
-  local sign, hours, minutes = take("^ ?([+-])(%d%d):?(%d%d)%f[%D]")
-  if not sign then
-    sign, hours = take("^ ?([+-])(%d%d)%f[%D]")
-  end
-  if sign then
-    fields.offset_minutes = tonumber(minutes or 0)
-    fields.offset = (sign == "+" and 1 or -1) * (tonumber(hours) * HOUR + fields.offset_minutes * 60)
-  end
-  return before:gsub("(%d)[t_]$", "%1") .. " " .. rest
-end
-
--- Stores one word of a date in `fields`. Returns false if the word is unknown or repeats a field.
-local function take_word(word, fields)
-  local function set(name, value)
-    local is_new = fields[name] == nil
-    fields[name] = tonumber(value) or value
-    return is_new
-  end
-  local year, _, month, day = word:match("^(%d%d%d%d)([-/.])(%d%d?)%2(%d%d?)$")
-  if year then
-    return set("year", year) and set("month", month) and set("day", day)
-  end
-  day, _, month, year = word:match("^(%d%d?)([-/.])(%d%d?)%2(%d%d%d%d)$")
-  if year then
-    fields.either_order = true
-    return set("year", year) and set("month", month) and set("day", day)
-  end
-  day = word:match("^(%d%d?)$") or word:match("^(%d%d?)[snrt][tdh]$")
-  if day then
-    return set("day", day)
-  elseif word:find("^%d%d%d%d$") then
-    return set("year", word)
-  elseif DAYS_BACK[word] then
-    return set("back", DAYS_BACK[word])
-  elseif index_of(MONTHS, word) then
-    return set("month", index_of(MONTHS, word))
-  elseif index_of(WEEKDAYS, word) then
-    return set("weekday", index_of(WEEKDAYS, word))
-  elseif word == "at" then
-    return fields.hour ~= nil
-  end
-  return fields.hour ~= nil and not fields.offset and (UTC[word] or word:find("^%a%a%a%a?%a?$") ~= nil)
-    and set("zone", word)
-end
-
--- Returns the fields of `text`, or nil if it is not written as a date or time.
+--- Returns the fields of `text`, or nil if it has none of the formats.
+---@param text string
+---@return cli.WrittenTime|nil
 local function parse(text)
-  local fields = {}
-  text = text:gsub("([%d ][ap])%.m%.?", "%1m")
-    :gsub("^(%d%d%d%d)(%d%d)(%d%d)t(%d%d)(%d%d)(%d%d)%f[%D]", "%1-%2-%3 %4:%5:%6") -- ISO 8601's basic format
-    :gsub("^(%d+)年 ?(%d+)月 ?(%d+)日", "%1-%2-%3 "):gsub(" 星期[\128-\255]+ ", " "):gsub("：", ":") -- Chinese
-  for word in take_clock(text, fields):gmatch("[^ ,]+") do
-    if not take_word(word, fields) then
-      return nil
+  text = text:gsub("^(%d%d%d%d)(%d%d)(%d%d)t(%d%d)(%d%d)(%d%d)", "%1-%2-%3 %4:%5:%6") -- ISO 8601's basic format
+    :gsub("(%d)t(%d)", "%1 %2"):gsub("(%d)([ap]m)%f[%W]", "%1 %2")
+  local back, has_clock = DAYS_BACK[text:match("^%a+")], text:find(":") ~= nil
+  if back then
+    text = DAYS_BACK[text] and "0:00" or text:gsub("^%a+ ", "")
+  end
+  local fraction = text:match(":%d%d:%d%d[.,](%d+)") or "0"
+  text = text:gsub("(:%d%d:%d%d)[.,]%d+", "%1", 1)
+  local time = text:match("^.-:[%d:]+ [ap]m%f[%W]") or text:match("^.-:[%d:]+") or text
+  local zone, year = text:match("^ ?(%S*)(.*)$", #time + 1)
+  local offset, name = offset_of(zone), not UTC[zone] and zone:match("^%a%a%a%a?%a?$") or nil
+  -- strptime would also take 10:4, 10:42:60, and 26 for a year.
+  if zone ~= "" and not offset and not name or time:gsub(":[0-5]%d", ""):find(":") then
+    return nil
+  end
+  text = (time .. year):gsub(" ", "_")
+  for _, format in ipairs(FORMATS) do
+    local seconds, day, weekday = require("zklua.text").strptime(text, format)
+    if seconds and (not format:find("%%Y") or not back and text:find("%d%d%d%d")) then
+      return { format = format, seconds = seconds, day = day, weekday = weekday, back = back, offset = offset,
+        zone = name, has_clock = has_clock, fraction = tonumber("0." .. fraction) }
     end
   end
-  local has_date = fields.month and fields.day and not fields.back
-  local has_part = fields.year or fields.month or fields.day or fields.weekday
-  return (has_date or not has_part and (fields.back or fields.hour)) and fields or nil
 end
 
--- Meaning --------------------------------------------------------------------
-
--- Returns the seconds since midnight, or nil and the reason.
-local function time_of_day(fields)
-  local hour, minute, second = fields.hour or 0, fields.minute or 0, fields.second or 0
-  if fields.half then
-    if hour < 1 or hour > 12 then
-      return nil, "with am or pm the hour must be 1 to 12"
-    end
-    hour = hour % 12 + (fields.half == "p" and 12 or 0)
-  end
-  local is_leap_second = hour == 23 and minute == 59 and second == 60
-  if hour > 23 then
-    return nil, "the hour must be 0 to 23"
-  elseif minute > 59 or second > 59 and not is_leap_second then
-    return nil, "minutes and seconds must be 0 to 59"
-  elseif fields.offset and (math.abs(fields.offset) > OFFSET_MAX or fields.offset_minutes > 59) then
-    return nil, "the offset from UTC must be between -14:00 and +14:00, with minutes 0 to 59"
-  end
-  return hour * HOUR + minute * 60 + second
-end
-
--- Returns the days since 1970 of the date in `fields`, or nil and the reason.
-local function date_of(fields, year)
-  local month, day = fields.month, fields.day
-  if fields.either_order and month > 12 then
-    month, day = day, month
-  elseif fields.either_order and day <= 12 and day ~= month then
-    return nil, ("day and month are ambiguous, so use %d-%02d-%02d or %d-%02d-%02d"):format(year, month, day, year,
-      day, month)
-  end
-  if month < 1 or month > 12 then
-    return nil, "the month must be 1 to 12"
-  end
-  local first = days(year, month, 1)
-  local length = (month == 12 and days(year + 1, 1, 1) or days(year, month + 1, 1)) - first
-  if day < 1 or day > length then
-    return nil, ("%s %d has days 1 to %d"):format(MONTHS[month]:gsub("^.", string.upper), year, length)
-  end
-  local date = first + day - 1
-  if fields.weekday and fields.weekday ~= date % 7 + 1 then
-    return nil, ("that date is a %s"):format((WEEKDAYS[date % 7 + 1]:gsub("^.", string.upper)))
-  end
-  return date
-end
-
--- Returns the instant at which the clocks of the zone in `fields` show `wall`, or nil and the reason.
+-- Returns the instant at which the clocks of the zone in `fields` show `wall`, or nil, the reason and its cause.
 local function instant_of(wall, fields)
-  if fields.offset or UTC[fields.zone] then
-    return wall - (fields.offset or 0)
+  if fields.offset then
+    return wall - fields.offset
   end
   local before, after = offset_at(wall - DAY), offset_at(wall + DAY)
   local function fits(offset)
     return offset_at(wall - offset) == offset
       and (not fields.zone or tostring(os.date("%Z", wall - offset)):lower() == fields.zone)
   end
-  if before ~= after and fits(before) and fits(after) and fields.hour then
+  if before ~= after and fits(before) and fits(after) and fields.has_clock then
     return nil, ("that time occurred twice because the clocks were set back, so add %s or %s"):format(
-      offset_text(before), offset_text(after)), "ambiguous"
+      os.date("%z", wall - before), os.date("%z", wall - after)):gsub("[+-]%d%d", "%0:"), "ambiguous"
   elseif fits(before) then
     return wall - before
   elseif fits(after) then
@@ -190,14 +92,14 @@ local function instant_of(wall, fields)
   elseif fields.zone then
     return nil, ("%s is not the local time zone at that time, so use an offset such as +01:00"):format(
       fields.zone:upper()), "zone"
-  elseif not fields.hour then -- midnight was skipped: the day starts when the clocks jump
+  elseif not fields.has_clock then -- midnight was skipped: the day starts when the clocks jump
     return wall - before
   end
   return nil, "that time was skipped when the clocks were set forward"
 end
 
 --- Returns seconds since 1970; or nil and the reason for a date or time that is impossible or ambiguous; or only nil
---- for other text. Without a day or year, the most recent one is meant.
+--- for other text. Without a day, the most recent one is meant.
 ---@param text string  in lower case, with single spaces
 ---@param now number  seconds since 1970
 ---@return number|nil seconds
@@ -208,26 +110,45 @@ function M.read(text, now)
   if not fields then
     return nil
   end
-  local time, reason = time_of_day(fields)
-  if not time then
-    return nil, reason
+  local wall, date = fields.seconds, os.date("!*t", fields.seconds)
+  if date.day ~= fields.day then
+    return nil, ("that month has days 1 to %d"):format(fields.day - date.day)
+  elseif fields.format:find("%%a") and date.wday ~= fields.weekday + 1 then
+    return nil, ("that date is a %s"):format(os.date("!%A", wall))
+  elseif not fields.format:find("%%Y") then
+    local wall_now = math.floor(now) + (fields.offset or offset_at(math.floor(now)))
+    wall = wall_now - wall_now % DAY + wall
+    wall = wall - DAY * (fields.back or wall > wall_now + 1 and 1 or 0)
   end
-  now = math.floor(now)
-  local wall_now = now + (fields.offset or UTC[fields.zone] and 0 or offset_at(now))
-  local today, date = math.floor(wall_now / DAY)
-  if fields.month then
-    local this = os.date("!*t", wall_now)
-    local is_ahead = fields.month > this.month or fields.month == this.month and fields.day > this.day
-    date, reason = date_of(fields, fields.year or this.year - (is_ahead and 1 or 0))
-  else
-    date = today - (fields.back or today * DAY + time > wall_now + 1 and 1 or 0)
+  local seconds, reason, cause = instant_of(wall, fields)
+  return seconds and seconds + fields.fraction, reason, cause
+end
+
+-- How the parts of a time start, also in formats that are not accepted. Each word ends in a space.
+local CLOCKS = { "^%d%d?:%d", "^%d%d?：", "^%d%d? ?[ap]%.?m%.? " }
+local DATES = { "^today ", "^yesterday ", "^%d+[-/.]%d+[-/.]%d%d%d%d ", "^%d%d%d%d[-/.]%d+[-/.]%d+ ",
+  "^%d%d?%a?%a? %a%a%a+ ", "^%a%a%a+ %d%d?%a?%a?,? %d%d%d%d " }
+local ZONES = { "^[ap]%.?m%.? ", "^utc[+-]", "^gmt[+-]", "^[+-]%d" }
+
+--- Whether `rest` adds to the time `text` a part that it lacks, as "3pm" does to "yesterday".
+---@param text string  as for M.read
+---@param rest string  the same
+---@return boolean
+function M.continues(text, rest)
+  local fields = parse(text)
+  if not fields then
+    return false
   end
-  if not date then
-    return nil, reason
+  rest = rest:gsub("^at ", "") .. " "
+  local has_date = fields.back or fields.format:find("%%Y")
+  for _, patterns in ipairs({ fields.has_clock and ZONES or CLOCKS, has_date and {} or DATES }) do
+    for _, pattern in ipairs(patterns) do
+      if rest:find(pattern) then
+        return true
+      end
+    end
   end
-  local seconds, cause
-  seconds, reason, cause = instant_of(date * DAY + time, fields)
-  return seconds and seconds + (fields.fraction or 0), reason, cause
+  return false
 end
 
 return M

@@ -12,8 +12,9 @@ local M = {}
 
 local WORDS_MAX = 10 -- a whole line of `stat`
 
-local HELP = "use 10:42, 2026-12-20 10:42, 2026-12-20T10:42:07Z, \"yesterday 10:42\", \"2h ago\", a zxid "
-  .. "such as 0x1a2b or \"zxid 6699\", or \"before 0x1a2b\""
+local HELP = 'use 10:42, "3:15 pm", "yesterday 10:42", "2026-12-20 10:42:07", "20 Dec 2026", 2026-12-20T10:42+01:00, '
+  .. '20261220T104207Z, "Sun Dec 20 10:42:07 UTC 2026", "2h ago", a zxid such as 0x1a2b or "zxid 6699", or '
+  .. '"before 0x1a2b"'
 
 -- The names that `stat` prints before a time or a zxid, in any of its output modes.
 local LABELS = { "changed ", "created ", "since ", "as of ", '"?[cm]time"? ?[=:] ?' }
@@ -26,7 +27,7 @@ local function normalize(text)
   -- "5M" may mean months, so it stays as it is and is rejected.
   text = text:gsub("%a+", function(word)
     return word ~= "M" and word:lower() or word
-  end):gsub("%.M", ".m")
+  end)
   for _, label in ipairs(LABELS) do
     text = text:gsub("^" .. label, "")
   end
@@ -122,16 +123,19 @@ function M.text(zxid, time)
 end
 
 --- Makes one word of those from `first` on that name a moment together: somebody has typed yesterday 10:42 without its
---- quotes.
+--- quotes. A further word that belongs to the time is included, so that "yesterday 3pm" is rejected and not read as
+--- midnight and a path.
 ---@param list string[]
 ---@param first integer
 function M.join(list, first)
-  for last = math.min(first + WORDS_MAX - 1, #list), first + 1, -1 do
+  for last = math.min(first + WORDS_MAX - 1, #list), first, -1 do
     local text = table.concat(list, " ", first, last)
     local moment, _, is_time = read(text, wall())
     if moment or is_time then
-      list[first] = text
-      for _ = first + 1, last do
+      local rest = normalize(table.concat(list, " ", last + 1)):lower()
+      local final = calendar.continues(normalize(text), rest) and last + 1 or last
+      list[first] = table.concat(list, " ", first, final)
+      for _ = first + 1, final do
         table.remove(list, first + 1)
       end
       return
