@@ -161,7 +161,7 @@ describe("queue:each", function()
         assert.is_true(queue:each(function(item)
           tried[#tried + 1] = item.data
           if #tried <= 3 then
-            assert(item[item.data](item, "for a reason"))
+            assert(item[item.data](item, item.data == "fail" and "for a reason" or nil))
           end
         end, { wait = 1 }))
         assert.same({ "done", "fail", "release", "release" }, tried)

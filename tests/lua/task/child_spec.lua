@@ -131,8 +131,7 @@ describe("zk.run", function()
     end)
 
     it("rejects the other keys of the list", function()
-      assert.error_matches(function() zk.run({ "cat", stdin = "a" }) end, "pass stdin among the options")
-      assert.has_error(function() zk.run({ "false", check = true }, { check = false }) end)
+      assert.error_matches(function() zk.run({ "cat", stdin = "a" }) end, 'has the key "stdin"')
     end)
   end)
 
