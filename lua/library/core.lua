@@ -528,9 +528,11 @@ function client:deliver(pending, takers) end
 ---@return number|nil
 function client:deadline() end
 function client:tick() end
+--- From now on, each request that would write returns nil, "READONLY".
+function client:reject_writes() end
 
 -- Requests. All return xid, or nil, CODE: "ARGUMENT" "LIMIT" "NOTCONNECTED" (fail_fast)
--- "CLOSED" "SESSIONEXPIRED" "AUTHFAILED" (ended) "NOMEM". The last two parameters of each
+-- "CLOSED" "SESSIONEXPIRED" "AUTHFAILED" (ended) "NOMEM" "READONLY". The last two parameters of each
 -- are `deadline` (seconds, nil = never) and `fail_fast`.
 
 --- mode: 0..6 as in ZooKeeper (4 container, 5 and 6 with `ttl` in milliseconds); acl: encoded,

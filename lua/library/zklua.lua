@@ -511,6 +511,7 @@ local zk = {}
 ---| "TOOLARGE" # the reply to `read_many`, or a node of a cache or live value, exceeds `reply_max`
 ---| "LIMIT" # a request exceeds a limit of the client and was not sent, or a recipe's limit or counter is exhausted
 ---| "COMMANDFAILED" # `zk.run` with `check`: the command exited with a non-zero status, or was killed by a signal
+---| "READONLY" # the program runs under `zklua --readonly`, so a write was not sent, or a session was not resumed
 
 --- All error codes by name: `zk.code.NONODE == "NONODE"`. An unknown name raises an error, so a misspelled code in a
 --- comparison is detected the first time the line runs.

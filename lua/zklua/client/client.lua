@@ -15,6 +15,7 @@ local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local logins = require "zklua.session.login"
 local renewals = require "zklua.session.renewal"
+local readonly = require "zklua.base.readonly"
 local servers_of = require "zklua.session.servers"
 local tls = require "zklua.session.tls"
 local connections = require "zklua.session.connection"
@@ -222,6 +223,10 @@ end
 function Client.connect(runtime, ...)
   local options, unnamed = Client.options(runtime, ...)
   runtime:waiter("connect")
+  if readonly.is_set and options.session then
+    return nil, "READONLY: --readonly does not allow resuming a session, because closing it deletes its ephemeral "
+      .. "nodes (connect)", "READONLY"
+  end
   local connection = connections.new(runtime, options)
   local client = Client.new(connection, nil, options.id)
   if options.wait ~= false then
