@@ -76,9 +76,7 @@ misses a key that protects data or access: the data directories, `autopurge.hist
 addresses, authentication, ACL checks or TLS. A narrow miss differs in case, in punctuation, or by one letter (two in a
 long key), as `datalogdir` and `sslQuorom` do. A prefix that disables such a key, as in `zookeeper.sslQuorum=true`, is
 an error too. Neither is an error if the correct key has the same value; for most keys, its default counts too.
-An unknown key in the file that begins with `admin.` or `metricsProvider.` is never an error,
-and an unknown `quorum.*` key only if it is `true` in an
-ensemble. A configuration has at most 10,000 settings.
+A configuration has at most 10,000 settings.
 
 A password can end up in a key or in another value, so messages show `***`, and say so, in three cases. Find the
 setting by its line number.
@@ -195,8 +193,8 @@ The search for [flags that are not read](../operating/zkserver.md#flags-that-are
 except `CLIENT_JVMFLAGS`, the environment files beside `zoo.cfg`, the installation's `zkEnv.sh` and, for
 authentication, Apache's `zkServer.sh`.
 It follows includes whose path is absolute, or begins with one of the four variables that environment files get, up to
-32 files and 4 levels deep. An unread flag that requires authentication is only a warning for data that zklua has served
-before, and for a server that is configured by options such as `--data`.
+32 files and 4 levels deep. An unread flag that requires authentication is an error, except for a server
+that is configured by options such as `--data`, which logs a warning.
 ]]
 
 AFTER["Container image"] = [[
