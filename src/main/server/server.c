@@ -185,24 +185,6 @@ static bool has_value(const char *word, const char *value, int *status)
     return false;
 }
 
-/* Warns if the option at argv[at] replaces another value of the same option. It warns once for each
- * option, at its last occurrence. `count` is the number of words that the option takes. */
-static void warn_if_repeated(int argc, char **argv, int at, int count)
-{
-    bool differs = false;
-    if (at + count >= argc) return;
-    for (int i = 1; i + count < argc; i++) {
-        if (i == at || strcmp(argv[i], argv[at]) != 0) continue;
-        if (i > at) return;
-        for (int k = 1; k <= count; k++) {
-            differs = differs || strcmp(argv[i + k], argv[at + k]) != 0;
-        }
-    }
-    if (!differs) return;
-    zkl_complain("warning: %s is given more than once; only the last value is used%s", argv[at],
-                 strcmp(argv[at], "--listen") == 0 ? ": separate addresses with commas" : "");
-}
-
 static bool has_word(int argc, char **argv, const char *word)
 {
     for (int i = 1; i < argc; i++) {
@@ -389,7 +371,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
             return reject_argument(word);
         }
         if (status != ZKL_EXIT_OK) return status;
-        if (valued) warn_if_repeated(argc, argv, i++, 1);
+        if (valued) i++;
     }
     if (has_port && has_listen) {
         return zkl_misused("--port and --listen cannot be used together: put the port in the "
@@ -421,6 +403,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
 }
 
 /* Behind `--local`: a directory or none, then what is to be kept. */
+/* Clients pass the defaults of rc.lua as options, so one without an effect is accepted. */
 static int run_local(int argc, char **argv, struct zkl_plan *plan)
 {
     int status = ZKL_EXIT_OK, at = argc > 2 && argv[2][0] != '-' ? 3 : 2;
@@ -433,9 +416,7 @@ static int run_local(int argc, char **argv, struct zkl_plan *plan)
             return zkl_misused("--local accepts only one directory, --history and --history-size");
         }
         if (status == ZKL_EXIT_OK) status = plan_history(plan, word, value);
-        if (status == ZKL_EXIT_OK) warn_if_repeated(argc, argv, at, 1);
     }
-    if (status == ZKL_EXIT_OK) status = check_history(argc, argv, plan);
     /* It has no jute.maxbuffer to raise, so the clients' request_max decides. */
     plan->cfg.request_size_max = ZKL_REQUEST_SIZE_LIMIT;
     return status == ZKL_EXIT_OK ? zkl_local_main(directory, plan) : status;
@@ -450,7 +431,6 @@ static int run_playground(int argc, char **argv)
         } else if (strcmp(argv[i], "--explain") == 0) {
             options.explain = true;
         } else if (strcmp(argv[i], "--port") == 0) {
-            warn_if_repeated(argc, argv, i, 1);
             options.port = i + 1 < argc ? parse_port(argv[++i]) : 0;
         } else if (strcmp(argv[i], "--ensemble") != 0) {
             return zkl_misused("%s cannot be used with --ensemble", argv[i]);
@@ -458,7 +438,6 @@ static int run_playground(int argc, char **argv)
             return zkl_misused("--ensemble takes the number of servers and a directory");
         } else {
             char *end;
-            warn_if_repeated(argc, argv, i, 2);
             options.count = (int)strtol(argv[++i], &end, 10);
             if (*end != '\0') return zkl_misused("--ensemble takes a number, not '%s'", argv[i]);
             options.directory = argv[++i];

@@ -302,7 +302,6 @@ while True:
       { args = { "--memory", "--history", "1d" }, message = "--history has no effect with --memory" },
       { args = { "--memory", "--history-size", "1G" }, message = "--history-size has no effect with --memory" },
       { args = { "--history", "0", "--history-size", "1G" }, message = "has no effect with --history 0" },
-      { args = { "--local", "--history", "0", "--history-size", "1G" }, message = "has no effect with --history 0" },
       { args = { "--check", "a", "b" }, message = "--check takes one directory" },
       { args = { "--salvage", "a" }, message = "--salvage takes a data directory and an output directory" },
       { args = { "--to-ensemble", "a,b", "c" }, message = "--to-ensemble takes a list of hosts" },

@@ -67,6 +67,11 @@ describe("rc.lua #once", function()
     assert.matches("rc.lua:2: unknown setting servrs", result.stderr, 1, true)
   end)
 
+  it("starts local: with a default that another one makes needless #heavy", function()
+    local result = run(('server = "local:%s/data" history = "0" history_size = "1G"'):format(folder), { "ls", "/" })
+    assert.same({ 0, "zookeeper\n", "" }, { result.code, result.stdout, result.stderr })
+  end)
+
   it("is rejected if an entry has no effect, before a command or script runs", function()
     for text, message in pairs({
       ["servers = { shop = { 'memory:', acl = 'creator' } }"] =

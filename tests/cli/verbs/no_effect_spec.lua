@@ -252,20 +252,19 @@ describe("the executable #once", function()
     assert.not_matches("warning", page:finish().stderr)
   end)
 
-  for _, row in ipairs({
-    { "--memory --listen 127.0.0.2:0 --listen 127.0.0.1:0", "only the last value is used: separate addresses" },
-    { "--memory --port 0 --slow 1 --slow 2 --slow 3", "--slow is given more than once" },
-    { "--memory --port 0 --port 0 --history 0" },
-    { "--data DIR --port 0 --history 1d --history-size 1G" },
+  for _, line in ipairs({
+    "--memory --listen 127.0.0.2:0 --listen 127.0.0.1:0",
+    "--memory --port 0 --slow 1 --slow 2 --slow 3",
+    "--memory --port 0 --port 0 --history 0",
+    "--data DIR --port 0 --history 1d --history-size 1G",
   }) do
-    it((row[2] and "warns of" or "is silent about") .. " server " .. row[1], function()
-      local started = program.start({ ZKLUA, "server", unpack(words.texts((row[1]:gsub("DIR", folder .. "/data")))) })
+    it("accepts server " .. line, function()
+      local started = program.start({ ZKLUA, "server", unpack(words.texts((line:gsub("DIR", folder .. "/data")))) })
       started:says("127%.0%.0%.1:%d+", "stderr")
       started:kill("sigterm")
       local result = started:finish()
-      local said = result.stderr:gsub("[^\n]*%d%d:%d%d:%d%d[^\n]*", "") -- without the log
-      assert.same({ 0, row[2] and 1 or 0 }, { result.code, select(2, said:gsub("warning: ", "")) }, said)
-      assert.matches(row[2] or "", said, 1, true)
+      assert.equal(0, result.code, result.stderr)
+      assert.not_matches("warning: ", result.stderr, 1, true)
     end)
   end
 end)
