@@ -199,6 +199,7 @@ local FILES = {
   { "cli/main", "kill", "core search" },
   { "cli/main", "group_access playground zk_server", "core system" },
   { "cli/main", "client_address", "system" },
+  { "cli/main", "readonly", "core system", "hosts" },
   { "cli/main", "auth_record causes misplaced_passwords zk_server_env", "core system", "sasl" },
   { "cli/main", "pipes", "system", "sasl utilities" },
   { "cli/page", "*", "core" },
