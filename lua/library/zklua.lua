@@ -4172,9 +4172,8 @@ function Election:latch(options) end
 --- false if a preferred candidate waits, and otherwise the first candidate. With a shorter `wait`, it can return false
 --- in both cases.
 ---
---- Some candidates never confirm: those of other libraries and of zklua up to 0.4, and those whose ACL gives the admin
---- permission to neither `world` nor `auth`. Such a candidate is reported at once if no preferred candidate waits, and
---- otherwise after 0.5 s.
+--- Some candidates never confirm: those of other libraries, and those whose ACL gives the admin permission to neither
+--- `world` nor `auth`. Such a candidate is reported at once if no preferred candidate waits, and otherwise after 0.5 s.
 ---
 --- The first candidate is always reported at once with a `prefix` *dialect*, or if an operator has changed its ACL.
 ---@param options zklua.WaitOptions|number|nil  time limit; default: none, or 1 s in nginx. It waits for no election

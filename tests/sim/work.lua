@@ -74,12 +74,13 @@ end
 local function run_child(trial, process, runs)
   local is_stubborn = #runs == 1 and trial.world:random(CHANCE) < 0.5
   local seconds = math.min(3 * trial.session_timeout * trial.world:random(CHANCE), trial.duration - trial.world.time)
-  process.zk.run({ is_stubborn and "stubborn" or "sleep", math.max(0, seconds) }, { env = { runs = runs } })
+  local carrier = setmetatable({ list = runs }, {}) -- zk.run rejects a plain table as the value of a variable
+  process.zk.run({ is_stubborn and "stubborn" or "sleep", math.max(0, seconds) }, { env = { runs = carrier } })
   return is_stubborn
 end
 
 local function record_child(trial, process, child, env)
-  local runs = env.runs
+  local runs = env.runs and env.runs.list
   if env.ZKLUA_TASK then -- a command of `tasks:work` has no function
     runs = { trial.activity:begin(process, process.runtime:current():leases()[1].held,
       { { subject = env.ZKLUA_TASK } }) }

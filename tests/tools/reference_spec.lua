@@ -92,7 +92,7 @@ describe("the reference #once", function()
     for name in pairs(getmetatable(run)) do
       assert.truthy(name == "__index" or page:find("\n### Run:" .. name .. "(", 1, true), name)
     end
-    local options = check.read_file("lua/zklua/sim/init.lua"):match("\nlocal KNOWN = (%b{})"):gsub('= "%a+"', "")
+    local options = check.read_file("lua/zklua/sim/init.lua"):match("\nlocal KNOWN = (%b{})"):gsub('= "[%a|]+"', "")
     for name in (options .. table.concat(sim.ALL_FAULTS, " ")):gmatch("[%w_]+") do
       assert.matches("\n| `" .. name .. "%??` |", page)
     end

@@ -38,6 +38,13 @@ describe("the vitals of servers", function()
     return assert(vitals.look(zk.runtime, endpoints, before))
   end
 
+  -- The record of a member that does not serve, and gives this answer to `wait`.
+  local function waiting_for(answer)
+    local endpoints = start(srvr("leader"), srvr("follower"), NOT_SERVING)
+    running[3].answers.wait = answer
+    return look(endpoints).records[3]
+  end
+
   it("tell how far each is behind the leader", function()
     local records = look(start(srvr("leader"), srvr("follower"), srvr("observer", { zxid = 0x100000003 }),
       srvr("follower", { zxid = 0x000000009 }))).records
@@ -53,14 +60,18 @@ describe("the vitals of servers", function()
 
   it("have the reason of one that tells what it waits for", function()
     local why = "LOOKING for a leader: 1 of 3 answers: zk2 refuses, zk3 does not resolve"
-    local lost = look(start(srvr("leader"), srvr("follower"), NOT_SERVING .. why .. "\27[2J\nmore")).records[3]
+    local lost = waiting_for(why .. "\n")
     assert.equal("is running but not serving: LOOKING for a leader: 1 of 3 servers reachable; zk2: connection refused; "
       .. "zk3: cannot resolve the host name", vitals.reason(lost))
     assert.equal(why, lost.problem:match("not serving: (.*)"))
   end)
 
+  it("have no reason that contains control characters", function()
+    assert.equal("is running but not serving: it has no leader", vitals.reason(waiting_for("LOOKING\27[2J\nmore\n")))
+  end)
+
   it("reword the reason of a server that is leaving its previous role", function()
-    local lost = look(start(srvr("leader"), srvr("follower"), NOT_SERVING .. "its last role ends\n")).records[3]
+    local lost = waiting_for("its last role ends\n")
     assert.equal("is running but not serving: it is preparing for a leader election", vitals.reason(lost))
   end)
 
