@@ -107,7 +107,7 @@ end
 ---@return string|nil
 function M.problem(sh, name, verb, args)
   if args.command and not args.command[1] and (not verb.command_only or verb.command_only[2](args, sh)) then
-    return name .. ": missing the command to run after --"
+    return name .. ": missing the command to run; put it after --"
   end
   for _, given in ipairs(given_of(verb, args)) do
     local problem = effect_problem(given, args, sh) or range_problem(given, args)

@@ -242,6 +242,8 @@ local function scope(text, actions)
 end
 
 local PUT = scope("to `queue put`", { put = true })
+-- `put` and `failed` never wait. Before a deletion, -n could be meant as a dry run and -w as a delay.
+local WAITS = scope("to `queue take`", { take = true, put = true, failed = true })
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
   return args.action == "take" and args.command or not ACTIONS[args.action]
 end }
@@ -269,8 +271,8 @@ return {
   end,
   command_only = AFTER_SEPARATOR,
   options = container.options("persistent", {
-    { "-n --nonblock", "take: do not wait if the queue is empty" },
-    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
+    { "-n --nonblock", "take: do not wait if the queue is empty", only = WAITS },
+    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h", only = WAITS },
     { "--quiet", "take: print no message if -n or -w finds no item; errors are still printed" },
     { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
       only = scope("to `queue take`, `retry` and `discard`",

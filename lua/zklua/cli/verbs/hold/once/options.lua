@@ -7,7 +7,7 @@ local POSITIVE_TIMES = { "backoff", "max_backoff", "timeout" }
 ---@return string|nil problem
 local function check_run(args)
   if not args.command then
-    return "missing command; put it after --"
+    return "missing the command to run; put it after --"
   end
   for _, key in ipairs(POSITIVE_TIMES) do
     if args[key] then
