@@ -51,8 +51,8 @@ local zk = {}
 ---
 --- A request on a closed client raises an error in the *task* that closed the client. Other tasks get CLOSED.
 ---
---- A surplus argument raises only if it is plainly a table of options, such as `{ timeout = 5 }`. Any other logs a
---- warning, once for each line of your program, unless it may be an extra result of another call, such as a stat.
+--- A surplus table with named keys, such as `{ timeout = 5 }`, raises too, except for a stat or an object. Any other
+--- surplus argument logs a warning, once for each line of your program, unless it may be an extra result of a call.
 ---
 --- ### Functions that run a callback
 ---

@@ -1,8 +1,8 @@
 --- Reports surplus arguments, and logs other warnings about a program's mistakes once.
 ---
 --- Lua passes all results of a call in the last position, as in `item:fail(text:gsub(...))`, so a surplus value may be
---- no mistake. Only a table that is plainly options is an error. Another value logs a warning, once for the program's
---- line, unless it looks like such a result.
+--- no mistake. A table with named keys is an error, unless it is a stat or an object. Another value logs a warning,
+--- once for the program's line, unless it looks like such a result.
 ---
 --- `owner` is any public object, or a runtime. The warning goes to the log of its client, if it has one.
 local caller = require "zklua.base.caller"
@@ -12,13 +12,6 @@ local WARNINGS_MAX = 1000 -- different ones for each runtime
 
 -- The fields that lead from a public object towards its client or runtime.
 local LINKS = { "_client", "_runtime", "_state", "_cache", "_queue", "_read", "_held", "_inner", "client" }
-
--- The options that programs pass to many calls. Names that data often has too, such as `id`, are left out.
-local COMMON_OPTIONS = {}
-for name in ([[acl container deadline delay ephemeral fail_fast fresh grace missing_ok parents recursive repeatable
-  sequential timeout ttl version wait watch]]):gmatch("%S+") do
-  COMMON_OPTIONS[name] = true
-end
 
 local ignored = {}
 
@@ -53,18 +46,18 @@ function ignored.warn_once(owner, key, message)
     or ("%d warnings about arguments and options were logged; further ones are not"):format(WARNINGS_MAX))
 end
 
--- Returns the first name among a table's keys, and whether all are common options; nil for an object or a stat.
-local function classify(value)
-  local meta = getmetatable(value)
+--- Returns the first name among a table's keys; nil for an object or a stat.
+---@param value table
+---@return string|nil
+local function first_name(value)
+  local meta, name = getmetatable(value), nil
   if rawget(value, "czxid") or type(meta) == "table" and rawget(meta, "__tostring") then
     return nil
   end
-  local name, is_common = nil, true
   for key in next, value do
     name = type(key) == "string" and not (name and name < key) and key or name
-    is_common = is_common and COMMON_OPTIONS[key] ~= nil
   end
-  return name, name and is_common
+  return name
 end
 
 --- Reports a value that the function does not use, unless it may be a further result of the call that gave `previous`:
@@ -75,14 +68,12 @@ end
 ---@param value any
 ---@param previous any  the argument before it
 function ignored.argument(owner, call, position, value, previous)
-  local kind, name, is_common = type(value), nil, nil
-  if kind == "table" then
-    name, is_common = classify(value)
-  end
+  local kind = type(value)
+  local name = kind == "table" and first_name(value)
   local is_written = previous == nil or type(previous) == "function" -- few calls return a value after these
-  if is_common or name and position > 1 and is_written then
+  if name then
     wrong(("%s takes no options as argument %d: remove { %s = ... }"):format(call, position, name))
-  elseif value and (name or position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
+  elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
     or kind == "string" and previous == nil
     or (kind == "number" or value == true) and (is_written or type(previous) == "table" and not getmetatable(previous)))
   then

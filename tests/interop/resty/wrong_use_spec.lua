@@ -90,7 +90,7 @@ describe("resty.zklua #once", function()
       }) do
         ngx.say((select(2, pcall(unpack(call))):gsub("^%S+ ", ""):gsub("[:;] .*", "")))
       end
-      ngx.say((cache:get("/a", bogus)))
+      ngx.say((cache:get("/a", print)))
     ]] } })
     assert.equal([[
 zk.cache takes no options as argument 2
@@ -103,7 +103,7 @@ cache:close takes no options as argument 1
 live:wait takes no options as argument 3
 live:close takes no options as argument 1
 ]] .. ('unknown option "bogus"\n'):rep(4) .. "1\n", (server:get("/get")))
-    server:logs("cache:get ignores argument 2, a table")
+    server:logs("cache:get ignores argument 2, a function")
   end)
 
   it("refuses a cache where no worker is", function()

@@ -163,7 +163,8 @@ describe("what has no effect", function()
         for _, make in ipairs(assert(OBJECTS[class], "add the class to OBJECTS")) do
           start()
           local object = assert(make(c, zk))
-          assert.matches("option", probe(count + 1, object[method], object))
+          local text = probe(count + 1, object[method], object)
+          assert.truthy(text:find("takes no options", 1, true) or text:find('unknown option "timeout"', 1, true), text)
         end
       end)
     elseif name and not class and not parameters:find("...", 1, true) and not UNCHECKED[name] then
@@ -215,10 +216,7 @@ describe("what has no effect", function()
     ["item:done ignores argument 1, a string"] = function() return item(c):done("result") end,
     ["c:exists ignores argument 3, a function"] = function() return c:exists("/", nil, nothing) end,
     ["c:create ignores argument 4, a number"] = function() return c:create("/a", "", {}, 5) end,
-    ["cache:get ignores argument 2, a table"] = function()
-      return c:cache("/"):get(next({ ["/a"] = { id = 5, timeout = 1 } })) == nil
-    end,
-    ["zk.now ignores argument 1, a table"] = function() return zk.now({ type = "created", path = "/a" }) end,
+    ["zk.now ignores argument 1, a table"] = function() return zk.now({ "a" }) end,
     ["c:gate ignores argument 2, a function"] = function() return c:gate("/g", nothing) end,
   }) do
     it("is reported, and the call succeeds: " .. expected, function()
@@ -313,6 +311,7 @@ describe("what has no effect", function()
     { "c:create takes no options as argument 4: remove { ephemeral = ... }",
       function() c:create("/a", "", {}, { ephemeral = true }) end },
     { "c:create takes no options as argument 4", function() c:create("/a", "", nil, { ephemerl = true }) end },
+    { "c:create takes no options as argument 4", function() c:create("/a", "", {}, { ephemerl = true }) end },
     { "item:fail takes no options as argument 2", function(taken) taken:fail("why", { delay = 5 }) end, item },
     { "stream:each takes no options as argument 2", function(stream) stream:each(nothing, { tasks = 2 }) end,
       made("watch", "/") },
