@@ -23,7 +23,10 @@ describe("a moment", function()
     ["20 Dec 2026"] = ms(2026, 12, 20, 0), ["5 december 2026 10:42"] = ms(2026, 12, 5, 10, 42),
     ["1960-01-01T00:00Z"] = -315619200000, ["2026-12-20 13:42:07+03"] = 1797763327000, ["@1797763327"] = 1797763327000,
     ["20261220T104207Z"] = 1797763327000, ["2026-12-20 10:42 UTC"] = 1797763320000,
-    ["Sat Dec  5 10:42:07 UTC 2026"] = 1796467327000, -- as `date` prints it
+    -- as `date` prints it in the locales C and en_US, and with -R; and as systemd does
+    ["Sat Dec  5 10:42:07 UTC 2026"] = 1796467327000, ["Sat Dec  5 10:42:07 PM UTC 2026"] = 1796510527000,
+    ["Sat 05 Dec 2026 10:42:07 PM UTC"] = 1796510527000, ["Sun, 20 Dec 2026 11:42:07 +0100"] = 1797763327000,
+    ["Sun 2026-12-20 10:42:07 UTC"] = 1797763327000,
     -- as `stat` prints it
     ["3 months ago"] = (now - 90 * 86400) * 1000, ["2 years ago"] = (now - 730 * 86400) * 1000,
     ["3 days ago  2026-12-20 10:42:07"] = ms(2026, 12, 20, 10, 42, 7), ['"mtime":1797763327250,'] = 1797763327250,
@@ -56,6 +59,7 @@ describe("a moment", function()
     ["2026-11-31"] = "has days 1 to 30", ["2026-02-29 10:00Z"] = "days 1 to 28", ["30 Feb 2024"] = "days 1 to 29",
     ["1900-02-29"] = "days 1 to 28", ["Mon Dec 20 10:42:07 UTC 2026"] = "is a Sunday",
     ["2026-11-31 10:42:07 (0x1a)"] = "days 1 to 30", ["20261131T104207Z"] = "days 1 to 30",
+    ["Mon 2026-12-20 10:42:07 UTC"] = "is a Sunday",
   }) do
     it(("rejects %q"):format(text), function()
       local moment, problem = moments.read(text, now)
@@ -95,7 +99,7 @@ describe("a moment", function()
     "10:42.5", "2026122T104207", "+202-12-20", "10:42\0", "2026-12-20_10:42:07+0100_",
     -- other formats
     "01/02/2026", "20.12.2026 10:42", "2026/12/20", "20/12/26", "December 20th, 2026", "Dec 24 10:42:07", "3pm",
-    "3:15 p.m.", "10:42 yesterday", "yesterday at 9:00", "Sun, 20 Dec 2026 11:42:07 +0100", "2026年12月20日",
+    "3:15 p.m.", "10:42 yesterday", "yesterday at 9:00", "2026年12月20日",
     "2026-12-20 18:42:07 GMT+8" }) do
     it(("is not %q, and the way to write one is told"):format(text), function()
       local moment, problem = moments.read(text, now)

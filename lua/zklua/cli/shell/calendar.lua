@@ -8,9 +8,9 @@ local DAYS_BACK = { today = 0, yesterday = 1 }
 local UTC = { z = true, utc = true, gmt = true }
 
 -- The formats for strptime, without a fraction or a zone, for which glibc and musl have no common conversion. `_`
--- stands for a space, which would also match nothing. The first format is that of zkCli.sh and `date`.
-local FORMATS = { "%a_%b_%d_%H:%M:%S_%Y", "%Y-%m-%d", "%d_%b_%Y" }
-for _, date in ipairs({ "", "%Y-%m-%d_", "%d_%b_%Y_" }) do
+-- stands for a space, which would also match nothing. Those with a weekday are of zkCli.sh, `date` and systemd.
+local FORMATS = { "%a_%b_%d_%H:%M:%S_%Y", "%a_%b_%d_%I:%M:%S_%p_%Y", "%Y-%m-%d", "%d_%b_%Y" }
+for _, date in ipairs({ "", "%Y-%m-%d_", "%d_%b_%Y_", "%a_%Y-%m-%d_", "%a_%d_%b_%Y_", "%a,_%d_%b_%Y_" }) do
   for _, clock in ipairs({ "%H:%M", "%H:%M:%S", "%I:%M_%p", "%I:%M:%S_%p" }) do
     FORMATS[#FORMATS + 1] = date .. clock
   end
@@ -32,7 +32,7 @@ local function offset_at(seconds)
   return offset_of(tostring(os.date("%z", seconds))) or 0
 end
 
----@class cli.WrittenTime
+---@class zklua.shell.WrittenTime
 ---@field format string
 ---@field seconds integer  since 1970, as if the zone were UTC; without a date, since midnight
 ---@field day integer
@@ -45,7 +45,7 @@ end
 
 --- Returns the fields of `text`, or nil if it has none of the formats.
 ---@param text string
----@return cli.WrittenTime|nil
+---@return zklua.shell.WrittenTime|nil
 local function parse(text)
   text = text:gsub("^(%d%d%d%d)(%d%d)(%d%d)t(%d%d)(%d%d)(%d%d)", "%1-%2-%3 %4:%5:%6") -- ISO 8601's basic format
     :gsub("(%d)t(%d)", "%1 %2"):gsub("(%d)([ap]m)%f[%W]", "%1 %2")
