@@ -173,6 +173,12 @@ describe("preflight #once", function()
     end
   end)
 
+  it("rejects a second --env-file, whose flags would go unchecked", function()
+    local result = program.run({ program.zklua(), "preflight", "--env-file", "a", "--env-file=b", dir })
+    assert.are.equal(2, result.code)
+    assert.matches("give --env-file only once", result.stderr, 1, true)
+  end)
+
   it("only mentions a JAAS section without users", function()
     configure()
     local _, found, output = preflight({ "--jvm-flags=-Djava.security.auth.login.config="
@@ -229,7 +235,7 @@ describe("preflight #once", function()
     configure("netty.apiSecret=hunter2\nmetricsProvider.ssl.keyPassword=hunter2\n")
     local env = made:write("tuning", "JVMFLAGS='-Dzookeeper.connection_throttle_tokens=5'\n")
     assert(uv.fs_chmod(env, PUBLIC))
-    local _, found, output = preflight({ dir, "--env-file", "replaced", "--env-file", env })
+    local _, found, output = preflight({ dir, "--env-file", env })
     assert.not_matches("can read the secrets", output)
     assert.equal("5", found["differs zookeeper.connection_throttle_tokens"].value)
     assert.not_matches("hunter2", output)

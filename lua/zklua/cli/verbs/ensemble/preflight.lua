@@ -15,7 +15,7 @@ local COLOURS = { applied = "number", ok = "number", ignored = "quiet", info = "
   accepted = "ephemeral" }
 local INDENT = #"accepted  "
 
-local SEPARATORS = { ["--jvm-flags"] = " ", ["--accept"] = "," }
+local SEPARATORS = { ["--jvm-flags"] = " ", ["--accept"] = ",", ["--env-file"] = "\n" }
 
 --- Returns the directory `conf` beside a missing zoo.cfg if the file is there, as in Debian and in Apache's archive.
 ---@param name string
@@ -165,6 +165,9 @@ With --json the last object has the keys `safe` and `counts`.]],
   ---@param args table
   ---@return true|nil, string|nil, string|nil
   run = function(sh, args)
+    if args.env_file and args.env_file:find("\n") then
+      return nil, "preflight: give --env-file only once; that file can source others", "USAGE"
+    end
     local report, directory = reports.new(args.accept), uv.cwd()
     local ok, message, code = check(sh, report, read_installation(args))
     uv.chdir(directory or ".")
