@@ -1,6 +1,7 @@
 -- Elections against a real server, in both modes.
 local company = require("support.company")
 local patience = require("support.patience")
+local world_with_server = require("support.world")
 local zklua = require("zklua")
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.
@@ -259,4 +260,22 @@ describe("the news of an election", function()
         assert.is_false((stream:next(25)))
       end))
   end
+end)
+
+it("a leader confirms its term, and lets the standbys go first after its node is deleted", function()
+  local world, _, start = world_with_server()
+  local process = start("main", function(zk)
+    local c = assert(zk.connect())
+    local election = c:election("/e", { id = "a" })
+    local term = assert(election:latch())
+    local leader = assert(c:election("/e"):leader())
+    assert.same({ "a", 1 }, { leader.id, assert(c:exists(leader.path)).aversion })
+    assert(c:delete(leader.path))
+    assert(term.lost:wait())
+    local began = zk.now()
+    assert(election:latch())
+    assert.near(1, zk.now() - began, 0.2)
+  end)
+  world:run(600)
+  assert.equal(0, process.status, process.failure)
 end)
