@@ -4,6 +4,7 @@ local Processes = require("c.ensemble.processes")
 local mixed_recipes = require("package.releases.mixed_recipes")
 local mixed_workers = require("package.releases.mixed_workers")
 local nginx_cache = require("package.releases.nginx_cache")
+local nginx_reload = require("package.releases.nginx_reload")
 local program = require("support.program")
 
 local RESTRICTED = [[
@@ -60,6 +61,13 @@ describe("the last release #slow #once", function()
       members:leader({ 1, 2, 3 })
       assert.equal("kept\n", members:run(id, "get", "/a").stdout)
     end
+  end)
+
+  it("and the current version take over each other's cache in a reload of nginx", function()
+    local last, current = release:nginx_library(), { path = false, cpath = false }
+    last.version, current.version = run({ old, "--version" }):match("[%d.]+"), run({ new, "--version" }):match("[%d.]+")
+    nginx_reload(release:serve_memory().connect_string, { last, current, last })
+    nginx_reload(release:serve_memory().connect_string, { current, last })
   end)
 
   it("shares a barrier, a countdown and a partition with current clients", function()
