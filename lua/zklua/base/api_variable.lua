@@ -5,7 +5,7 @@
 return function()
   local value = os.getenv("ZKLUA_API") or ""
   if value ~= "" and not value:find("^[1-9]") then
-    return ("ZKLUA_API=%q is not supported: the behaviour of releases before 1.0 was removed. Update the program as "
+    return ("ZKLUA_API=%q is not supported: expected a release from 1.0 on, such as 1.2. Update an older program as "
       .. '"Programs that set ZKLUA_API" in docs/operating/upgrading.md describes, then unset the variable')
       :format(value)
   end
