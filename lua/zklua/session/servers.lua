@@ -72,7 +72,10 @@ local SERVER_ADVICE = {
   tls = "write tls: before each host, or set tls outside of servers, for all of them",
 }
 
--- Returns what is wrong with an entry of `servers`, or nil.
+--- Returns what is wrong with an entry of `servers`, or nil.
+---@param server any
+---@param machine table|nil
+---@return string|nil
 local function server_problem(server, machine)
   for key, value in pairs(type(server) == "table" and server or {}) do
     local kind = SERVER_KINDS[key]

@@ -57,7 +57,7 @@ function group.line(id, role, quorum_port)
   return ("server.%d=zk%d:%d:3888:%s;0.0.0.0:2181"):format(id, id, quorum_port or 2888, role or "participant")
 end
 
---- Starts the voters `ids` and waits for a leader. Options, by server: `old` (like 0.4 and Apache ZooKeeper, it knows
+--- Starts the voters `ids` and waits for a leader. Options, by server: `old` (like Apache ZooKeeper, it knows
 --- no early failover and does not report the lists that it stores), `delays` (failover_delay_ms), `observers`.
 --- `step_time_us` is for all of them.
 function group.new(ids, options)

@@ -52,10 +52,9 @@ describe("zkServer.sh #once", function()
   end)
 
   -- Sends SIGHUP to a new server, and then stops it. Returns the first signal that it obeyed.
-  local function hang_up(env)
+  local function hang_up()
     local config = folder .. "/zoo.cfg"
-    assert.equal(0, program.run({ "env", "--default-signal=HUP", folder .. "/zkServer.sh", "start", config },
-      { env = env }).code)
+    assert.equal(0, program.run({ "env", "--default-signal=HUP", folder .. "/zkServer.sh", "start", config }).code)
     assert.equal(0, run("status", config).code)
     assert.equal(0, uv.kill(files.read(folder .. "/data/zookeeper_server.pid") + 0, "sighup"))
     if run("status", config).code == 0 then
@@ -67,7 +66,7 @@ describe("zkServer.sh #once", function()
   end
 
   it("starts a server that ignores SIGHUP", function()
-    assert.equal(15, (hang_up({})))
+    assert.equal(15, (hang_up()))
   end)
 
   it("stops in the foreground on SIGHUP, except under nohup", function()

@@ -259,7 +259,7 @@ describe("verbs for what is held", function()
     end)
   end
 
-  it("list each idle session once, with the nodes of earlier releases, and no busy one", function()
+  it("list each idle session once, whichever nodes it has, and no busy one", function()
     assert(client:queue("/jobs"):put("x"))
     local busy = connect("busy")
     assert(busy:queue("/jobs"):take())

@@ -329,13 +329,13 @@ function cases.slow_refresh()
 end
 
 -- Each block splits a pair of each value, and a change arrives during it.
-local function split_pairs(count, reads_exists)
+function cases.pair_of_two_values()
   local first, c = open_live()
-  local values, last = { first, count == 2 and assert(c:live(root .. "/a")) or nil }, 0
+  local values, last = { first, (assert(c:live(root .. "/a"))) }, 0
   for version = 1, 200 do
     local data = {}
     for i, live in ipairs(values) do
-      data[i] = (not reads_exists or live.exists) and tonumber(live.data) or 0
+      data[i] = tonumber(live.data) or 0
     end
     local began = zk.now()
     command("set ROOT/a " .. version)
@@ -346,15 +346,10 @@ local function split_pairs(count, reads_exists)
     end
     if last > 2 then
       return
-    elseif not reads_exists then
-      block(zk.now() - began + 0.2) -- a round begins after the longest pause
     end
+    block(zk.now() - began + 0.2) -- a round begins after the longest pause
   end
   error("the changes were not seen")
-end
-
-function cases.pair_of_two_values()
-  split_pairs(2, false)
 end
 
 function cases.get()

@@ -629,8 +629,8 @@ describe("load balancing in nginx #once", function()
     end)
 
     -- nginx gets its own /etc/hosts, and no name server.
-    local function start_with_hosts(main)
-      start({ main = main, wrapper = { "unshare", "--mount", "sh", "-ec",
+    local function start_with_hosts()
+      start({ wrapper = { "unshare", "--mount", "sh", "-ec",
         'for name in hosts nsswitch.conf; do mount --bind "$0/$name" "/etc/$name"; done; exec "$@"', directory } })
     end
 

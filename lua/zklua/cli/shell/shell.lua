@@ -546,7 +546,7 @@ function Shell:run(words)
   elseif verb.command and (self.dry_run or args.dry_run) then
     return nil, ("%s does not support --dry-run: its effects cannot be predicted"):format(name), "USAGE"
   end
-  if no_effect.remove_defaults(self, verb, args, args.is_zkclis and {} or { unpack(words, 2) }) then
+  if no_effect.remove_defaults(self, verb, args, args.is_zkcli_syntax and {} or { unpack(words, 2) }) then
     rest = verbs.words_of(verb, args) -- a second process may parse them again
   end
   problem = no_effect.problem(self, name, verb, args)

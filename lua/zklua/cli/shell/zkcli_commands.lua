@@ -181,7 +181,7 @@ local function read(sh, name, verb, rest)
   end
   ---@cast arguments string[]
   ---@type table<string, any>
-  local args = { is_zkclis = true } -- zkCli accepts these options even where they have no effect
+  local args = { is_zkcli_syntax = true } -- zkCli accepts these options even where they have no effect
   local count, is_complete = 0, true
   for field, optional in (command.arguments or ""):gmatch("(%a+)(%??)") do
     count = count + 1

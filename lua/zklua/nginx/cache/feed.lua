@@ -232,10 +232,8 @@ local function read_changed(feed, dirty)
     local batch = new_batch(deep)
     for _, path in ipairs(list) do
       dirty[path] = feed.skipped[path] and "subtree" or dirty[path] -- also for a retry of this update
-      if (dirty[path] == "subtree") == deep then
-        if not add(feed, batch, path) then
-          return false
-        end
+      if (dirty[path] == "subtree") == deep and not add(feed, batch, path) then
+        return false
       end
       feed.pace(NAME_COST)
     end

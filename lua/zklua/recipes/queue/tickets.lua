@@ -2,7 +2,7 @@
 --- only prevent wasted requests. A consumer works without one, and any consumer may delete another's.
 ---
 ---   ~take-COUNT-RANDOM-SEQUENCE   is about to claim COUNT items, which later tickets leave to it
----   ~idle-NUMBER-RANDOM-worker    waits behind all `take` tickets; `c:inspect` of every release hides this suffix.
+---   ~idle-NUMBER-RANDOM-worker    waits behind all `take` tickets; `c:inspect` hides this suffix.
 ---                                 Its data is the consumer's id, for `zklua queues`
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
