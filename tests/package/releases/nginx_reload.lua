@@ -31,7 +31,7 @@ return function(servers, libraries)
         end))
       end
       assert.equal(0, program.run({ program.zklua(), "-s", servers, "create", "-p", "/flags/" .. i, "on" }).code)
-      flags = (i == 1 and " /flags=" or flags) .. (" /flags/%d=on"):format(i)
+      flags = (i == 1 and " /=" or flags) .. (" /%d=on"):format(i)
       local text
       assert(apache.wait_for(60, function()
         text = server:get("/")
