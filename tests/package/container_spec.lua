@@ -157,6 +157,12 @@ describe("the container #once", function()
       assert_has(refusal({ mounts = { ["/etc/zookeeper"] = volume() } }), "/etc/zookeeper/zoo.cfg")
     end)
 
+    it("does not start a member alone because its command names the image's own file", function()
+      assert_has(refusal({ command = { "zkServer.sh", "start-foreground", "/etc/zookeeper/zoo.cfg" },
+        env = { ZOO_MY_ID = "1", ZOO_SERVERS = "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181" } }),
+        "/etc/zookeeper/zoo.cfg is the image's default", "do not name it")
+    end)
+
     it("passes other commands to zklua", function()
       local container = host:run({ env = { ZOO_MY_ID = "1" },
         command = { "server", "--data", "/data", "--listen", "*:2181", "--open" } })
