@@ -70,10 +70,6 @@ describe("in a command #once", function()
     { "once --status /job -- true", "the text after -- applies only without --status" },
     { "once --list --force", "--force cannot be used with --list" },
     { "watch -i /a", "--initial applies only with a command after --" },
-    { "get -w /a/b", "--watch applies only without --compat", COMPAT },
-    { "ls -w /a", "--watch applies only", COMPAT },
-    { "stat -w /a", "--watch applies only", COMPAT },
-    { "config -w", "--watch applies only", COMPAT },
     { "cp -A @/none/a @/none/b", "--no-acl applies only if FROM or TO is on a server" },
     { "top -d 0", "invalid --delay 0: expected at least 1" },
     { "every 0 pwd", 'invalid TIME "0": expected at least 100ms' },
@@ -112,6 +108,7 @@ describe("in a command #once", function()
     { "get [--literal --dry-run] /a/b" }, { "config --json [-c]" }, { "ls -R [-s] /a" }, { "ls -s [-s] /a" },
     { "setAcl -R [-s] /a open", COMPAT }, { "elections --break [-l] /a", nil, "EMPTY" },
     { "find [-n a] --name=b /a" }, { "set [-v 7] /a/b new -v 0" }, { "every -n 1 1 tree [-L 0] -L 1 /a" },
+    { "get [-w] /a/b", COMPAT }, { "ls [-w] /a", COMPAT }, { "stat [-w] /a", COMPAT }, { "config [-w]", COMPAT },
     { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
   }) do
     it("accepts " .. row[1], function()

@@ -7,12 +7,6 @@ local zkcli = require "zklua.cli.shell.zkcli"
 
 local M = {}
 
---- Where -w has an effect. Under the name zkCli.sh, a one-shot command is expected to exit at once, as Apache's does.
----@type zklua.shell.Scope
-M.SCOPE = { "without --compat, or in the console", function(_, sh)
-  return not sh.compat or sh.zkcli or sh:has_more_lines()
-end }
-
 ---@class zklua.shell.Watch
 ---@field kind "data"|"child"|"persistent"|"recursive"
 ---@field path string

@@ -7,7 +7,7 @@ return {
   summary = "print the ensemble's member list (dynamic configuration)",
   options = {
     { "-c --connect", "print only the client connect string, in the format of -s" },
-    { "-w --watch", "then wait until the configuration changes", only = watching.SCOPE },
+    { "-w --watch", "then wait until the configuration changes" },
     { "-s --stat", "also print the stat of /zookeeper/config" },
   },
   details = [[

@@ -11,7 +11,7 @@ return {
   arguments = { { "PATH+", "the nodes to read" } },
   options = {
     { "-s --stat", "also print each node's stat (metadata)" },
-    { "-w --watch", "then wait for the next change and report it", only = watching.SCOPE },
+    { "-w --watch", "then wait for the next change and report it" },
     { "-b --base64", "print the data as base64" },
     { "-x --hex", "print the data as a hex dump" },
     { "--as VIEW", "display as text, json or bytes (default: detected on a terminal, bytes in a file or pipe)",

@@ -30,7 +30,7 @@ return {
   arguments = { { "PATH*", "the nodes to list (default: the current node)" } },
   options = {
     { "-s --stat", "also print each node's stat (metadata)" },
-    { "-w --watch", "then wait for the next change to the children and report it", only = watching.SCOPE },
+    { "-w --watch", "then wait for the next change to the children and report it" },
     { "-R --recursive", "print the full paths of the nodes and all their descendants" },
   },
   details = [[

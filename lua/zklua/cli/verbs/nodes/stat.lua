@@ -7,7 +7,7 @@ return {
   summary = "print the metadata of nodes",
   arguments = { { "PATH+", "the nodes" } },
   options = {
-    { "-w --watch", "then wait for the next change and report it", only = watching.SCOPE },
+    { "-w --watch", "then wait for the next change and report it" },
   },
   details = [[
 stat /app/config      versions, times, sizes, and the owner of an ephemeral node
