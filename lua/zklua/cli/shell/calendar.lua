@@ -9,7 +9,7 @@ local UTC = { z = true, utc = true, gmt = true }
 
 -- The formats for strptime, without a fraction or a zone, for which glibc and musl have no common conversion. `_`
 -- stands for a space, which would also match nothing. Those with a weekday are of zkCli.sh, `date` and systemd.
-local FORMATS = { "%a_%b_%d_%H:%M:%S_%Y", "%a_%b_%d_%I:%M:%S_%p_%Y", "%Y-%m-%d", "%d_%b_%Y" }
+local FORMATS = { "%a_%b_%d_%H:%M:%S_%Y", "%a_%b_%d_%I:%M:%S_%p_%Y", "%a_%d_%b_%H:%M:%S_%Y", "%Y-%m-%d", "%d_%b_%Y" }
 for _, date in ipairs({ "", "%Y-%m-%d_", "%d_%b_%Y_", "%a_%Y-%m-%d_", "%a_%d_%b_%Y_", "%a,_%d_%b_%Y_" }) do
   for _, clock in ipairs({ "%H:%M", "%H:%M:%S", "%I:%M_%p", "%I:%M:%S_%p" }) do
     FORMATS[#FORMATS + 1] = date .. clock
@@ -56,13 +56,14 @@ local function parse(text)
   local fraction = text:match(":%d%d:%d%d[.,](%d+)") or "0"
   text = text:gsub("(:%d%d:%d%d)[.,]%d+", "%1", 1)
   local time = text:match("^.-:[%d:]+ [ap]m%f[%W]") or text:match("^.-:[%d:]+") or text
-  local zone, year = text:match("^ ?(%S*)(.*)$", #time + 1)
+  local zone, year = text:match("^ ?(%S-)( %d+)$", #time + 1)
+  zone = zone or text:match("^ ?(.*)$", #time + 1)
   local offset, name = offset_of(zone), not UTC[zone] and zone:match("^%a%a%a%a?%a?$") or nil
-  -- strptime would also take 10:4, 10:42:60, and 26 for a year.
-  if zone ~= "" and not offset and not name or time:gsub(":[0-5]%d", ""):find(":") then
+  -- strptime would also take 10:4, 10:42:60 and 26 for a year, and musl's a sign.
+  if zone ~= "" and not offset and not name or time:gsub(":[0-5]%d", ""):find(":") or (" " .. time):find(" [+-]") then
     return nil
   end
-  text = (time .. year):gsub(" ", "_")
+  text = (time .. (year or "")):gsub(" ", "_")
   for _, format in ipairs(FORMATS) do
     local seconds, day, weekday = require("zklua.text").strptime(text, format)
     if seconds and (not format:find("%%Y") or not back and text:find("%d%d%d%d")) then

@@ -56,9 +56,9 @@ on standard error reports how far back the retained history reaches.
 
 `restore`, `history`, `at` and `find --newer` also take these formats. A date and time may be
 "2026-12-20 10:42:07.250", "20 Dec 2026", 20261220T104207Z, or what `date`, `date -R` and systemd
-print in English. Without a zone such as Z or +01:00, TZ applies. A time of day, such as 10:42 or
-"3:15 pm", means the most recent one. In an age, such as "3 months ago", a month is 30 days and a
-year 365. Except in `find`, a 10-digit number is seconds since 1970, and a 13-digit one
+print in US or British English. Without a zone such as Z or +01:00, TZ applies. A time of day, such
+as 10:42 or "3:15 pm", means the most recent one. In an age, such as "3 months ago", a month is 30
+days and a year 365. Except in `find`, a 10-digit number is seconds since 1970, and a 13-digit one
 milliseconds. A zxid is 0x1a2b, or "zxid 6699" in decimal.
 
 An ambiguous or nonexistent time is rejected. A time in whole seconds means the start of that
