@@ -50,9 +50,9 @@ function M.check_effect(options)
     return
   elseif options.ca and options.verify == false then
     wrong("tls.ca has no effect with verify = false, which accepts any certificate: remove one of them")
-  elseif options.ca_password and not options.ca then
+  elseif (options.ca_password or "") ~= "" and not options.ca then
     wrong("tls.ca_password has no effect without tls.ca: add the trust store, or remove the password")
-  elseif options.password and not (options.cert or options.ca) then
+  elseif (options.password or "") ~= "" and not (options.cert or options.ca) then
     wrong("tls.password has no effect without tls.cert or tls.ca: add that file, or remove the password")
   end
 end

@@ -343,6 +343,10 @@ describe("what has no effect", function()
     assert.equal("a", assert(connect_with_tls(nil)).connection.options.tls.password)
   end)
 
+  it("is no error for an empty password, as an unset variable gives", function()
+    assert.truthy(connect_with_tls({ password = "", ca_password = "" }))
+  end)
+
   it("is not found in an option that restates the default, or has another effect", function()
     assert(c:discovery("/d", { dialect = "dubbo" }):register("s", { consumer = true, scheme = "consumer" }))
     c:election("/e", { mode = "static", dialect = "kazoo" })
