@@ -128,7 +128,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.equal("-Da=1 -Db=2 /bin/../conf/zoo.cfg", (command({}, "print-cmd")))
     for _, ending in ipairs({ "\r", "\nA=1\n" }) do
       write("conf/java.env", "# comment\rJVMFLAGS=-Da=1" .. ending)
-      assert.matches("java.env has a CR without an LF: save it with LF or CRLF", refused({}, "start"), 1, true)
+      assert.matches("java.env has a CR without an LF: remove it, or save", refused({}, "start"), 1, true)
     end
     write("conf/java.env", "\255\254" .. ("JVMFLAGS=-Da=1\n"):gsub(".", "%0\0"))
     assert.matches("java.env is UTF-16", refused({}, "start"), 1, true)

@@ -245,7 +245,10 @@ static bool check_file(struct zkl_env *env, const char *file, const char *messag
     if (strcmp(problem, "encoding") == 0)
         return fail(error, "%s is UTF-16 or binary: save it as UTF-8", file);
     if (strcmp(problem, "line_ends") == 0)
-        return fail(error, "%s has a CR without an LF: save it with LF or CRLF line ends", file);
+        return fail(
+            error,
+            "%s has a CR without an LF: remove it, or save the file with LF or CRLF line ends",
+            file);
     if (zkl_env_get(env, "bash")[0] == '\0' && message[0] != '\0') {
         return fail(error,
                     "%s%s: " SHELL " reports an error, and bash is not installed: install bash, "
