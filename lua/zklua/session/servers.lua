@@ -87,7 +87,13 @@ local function server_problem(server, machine)
           or "a named server has an address, production and colour")
     end
   end
-  local place, problem = connect_string.parse(address_of(server), machine)
+  local address = address_of(server)
+  for key in pairs(type(address) == "table" and address or {}) do
+    if type(key) == "string" then
+      return key .. " is inside the list of hosts; move it after that list"
+    end
+  end
+  local place, problem = connect_string.parse(address, machine)
   return not place and problem or nil
 end
 

@@ -85,7 +85,7 @@ describe("the default ACL #once", function()
       "world:anyone:r, auth::cdrwa" }) do
       fails("ZKLUA_ACL: invalid ACL entry.*creator, read and open", acl)
     end
-    for _, value in ipairs({ '"private"', "{}", "true",
+    for _, value in ipairs({ '"private"', "{}", "true", '{ { scheme = "world", id = "anyone", perms = "r" }, a = 1 }',
       '{ { scheme = "digest", id = "ann:hunter2", perms = "r" } }' }) do
       shell:file("zklua/rc.lua", "acl = " .. value)
       fails("rc%.lua:", false)

@@ -82,6 +82,8 @@ describe("rc.lua #once", function()
       ["servers = { shop = { 'memory:', production = 'no' } }"] =
         ":1: servers.shop: production must be a boolean, not a string",
       ["servers = { shop = { 'zk1:2181', 'zk2:2181' } }"] = ":1: servers.shop: unknown item 2; write all hosts in one",
+      ["servers = { shop = { { 'memory:', production = true } } }"] =
+        ":1: servers.shop: production is inside the list of hosts; move it after that list",
       ["servers = { 'zk1:2181', shop = 'memory:' }"] = ":1: each entry of servers needs a name",
       ["aliases = { 'll = ls -s' }"] = ":1: each entry of aliases needs a name",
       ["aliases = { ll = { 'ls', '-s' } }"] = ":1: aliases.ll: expected a command line",

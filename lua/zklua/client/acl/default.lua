@@ -29,8 +29,8 @@ return function(machine)
     return nil, nil, setting
   end
   local acl, problem = acl_text.parse(value)
-  local encoded = acl and acls.encode(acl)
-  problem = problem or encoded and problem_of(encoded)
+  local is_list, encoded = pcall(acls.encode, acl)
+  problem = problem or not is_list and encoded:gsub("^%S+:%d+: ", "") or problem_of(encoded)
   if problem then
     return nil, nil, ("%s: %s. The setting also accepts creator, read and open"):format(setting, problem)
   end
