@@ -64,7 +64,13 @@ function M.version(words, verb, count)
   local places = arguments_in(words, verb)
   local last = places[count]
   if #places == count and words[places[1]]:find("^/") and words[last]:find("^%-?%d+$") then
-    return rewritten(words, last, "-v", words[last])
+    local new = rewritten(words, last)
+    for i = 1, last do -- as late as an option can stand, since the last version applies
+      if i == last or new[i] == "--" then
+        table.insert(new, i, "--version=" .. words[last])
+        return new
+      end
+    end
   end
   return words
 end
