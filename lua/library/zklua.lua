@@ -47,7 +47,8 @@ local zk = {}
 --- in a place where the Lua host cannot wait.
 ---
 --- An option that is unknown, misplaced, or has no effect beside another one raises before anything is changed. The
---- exceptions are defaults from the environment or rc.lua, and options that this reference calls ignored.
+--- exceptions are defaults from the environment or rc.lua, options that this reference calls ignored, and several time
+--- limits for one wait, as in `lock:acquire`.
 ---
 --- A request on a closed client raises an error in the *task* that closed the client. Other tasks get CLOSED.
 ---

@@ -32,7 +32,7 @@ M.READ = {
     { "ZKLUA_LEASE_RENEWAL", "`write` or `sync`: how a session renews its lease in an ensemble while work runs under a "
       .. "hold. `sync` adds nothing to the transaction log, but a partitioned Apache ZooKeeper member answers it too",
       default = "`write`" },
-    { "ZKLUA_API", "obsolete; a value below 1 is an error" },
+    { "ZKLUA_API", "obsolete; a value below 1, or one that is no number, is an error" },
   } },
   { title = "Client TLS", rows = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",

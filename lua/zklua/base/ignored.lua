@@ -72,7 +72,7 @@ function ignored.argument(owner, call, position, value, previous)
   local name = kind == "table" and first_name(value)
   local is_written = previous == nil or type(previous) == "function" -- few calls return a value after these
   if name then
-    wrong(("%s takes no options as argument %d: remove { %s = ... }"):format(call, position, name))
+    wrong(("%s takes no options as argument %d: move or remove { %s = ... }"):format(call, position, name))
   elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
     or kind == "string" and previous == nil
     or (kind == "number" or value == true) and (is_written or type(previous) == "table" and not getmetatable(previous)))

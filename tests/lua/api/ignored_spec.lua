@@ -308,7 +308,7 @@ describe("what has no effect", function()
       function() c:tasks("/t"):work({ handlers = { x = { "true", cwd = "/" } } }) end },
     { "list[1] takes no options", function() c:read_many({ { "get", "/", watch = nothing } }) end },
 
-    { "c:create takes no options as argument 4: remove { ephemeral = ... }",
+    { "c:create takes no options as argument 4: move or remove { ephemeral = ... }",
       function() c:create("/a", "", {}, { ephemeral = true }) end },
     { "c:create takes no options as argument 4", function() c:create("/a", "", nil, { ephemerl = true }) end },
     { "c:create takes no options as argument 4", function() c:create("/a", "", {}, { ephemerl = true }) end },

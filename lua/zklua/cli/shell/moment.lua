@@ -95,7 +95,7 @@ local function read(typed, now)
     -- A word that is not the local time zone may be a path or a command.
     return nil, ("invalid time %q: %s; %s"):format(typed, reason, HELP), cause ~= "zone"
   elseif not seconds or time then
-    return nil, ("invalid time %q; %s"):format(typed, HELP)
+    return nil, ("invalid time %q: unknown format, or a field out of range; %s"):format(typed, HELP)
   elseif seconds > now + 1 then
     return nil, ("%s is in the future"):format(os.date("%Y-%m-%d %H:%M:%S", math.floor(seconds))), true
   end
