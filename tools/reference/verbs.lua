@@ -29,7 +29,8 @@ M.COMMON_NOTES = {
 An option or argument that would have no effect is a usage error, and the command changes nothing.
 ]],
   [[
-So that wrappers and aliases work, zklua accepts a default from the environment or `rc.lua`, and an option of an alias.
+So that wrappers and aliases work, zklua accepts a default from the environment, `rc.lua` or an alias. An alias's option
+is no default if it selects the action or its target, as `--output` does, or `--tries` for `queue take`.
 It also accepts an option that only shapes the output or the exit status, such as `--json`, `--quiet` or `-E`, and one
 whose request is met anyway, such as `--yes` where nothing asks, or `-w` beside `-n`.
 ]],

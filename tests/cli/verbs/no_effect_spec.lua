@@ -108,6 +108,7 @@ describe("in a command #once", function()
     { "get [--literal --dry-run] /a/b" }, { "config --json [-c]" }, { "ls -R [-s] /a" }, { "ls -s [-s] /a" },
     { "setAcl -R [-s] /a open", COMPAT }, { "elections --break [-l] /a", nil, "EMPTY" },
     { "find [-n a] --name=b /a" }, { "set [-v 7] /a/b new -v 0" }, { "every -n 1 1 tree [-L 0] -L 1 /a" },
+    { "set [-v 7] /a/b new 0" }, { "set [-v 7] -- /a/b new 0" }, { "set /a/b new [7] -v 0" },
     { "get [-w] /a/b", COMPAT }, { "ls [-w] /a", COMPAT }, { "stat [-w] /a", COMPAT }, { "config [-w]", COMPAT },
     { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
   }) do
@@ -143,6 +144,20 @@ describe("in a command #once", function()
     }) do
       it(("ignores the options of `%s` that have no effect in `%s`"):format(row[1], row[2]), function()
         assert.same({ run(row[3]) }, { run_alias(row[1], row[2]) })
+      end)
+    end
+
+    for _, row in ipairs({
+      { "queue take -a -n --tries 3", "/q", "--tries applies only to `queue take PATH -- COMMAND`" },
+      { "queue -n --timeout 5m", "take /q", "--timeout applies only" },
+      { "queue --id x", "retry /q", "--id applies only" },
+      { "watch --output app.conf", "-R /a -- true", "--output cannot be used with --recursive" },
+      { "elections --appoint b", "--break --yes /e", "--appoint cannot be used with --break" },
+    }) do
+      it(("rejects `%s` after `%s`, which has asked for another action"):format(row[2], row[1]), function()
+        local outcome, _, message = run_alias(row[1], row[2])
+        assert.same({ "USAGE", 2, 1 }, { outcome.code, outcome.ready, outcome.dead })
+        assert.matches(row[3], message, 1, true)
       end)
     end
 

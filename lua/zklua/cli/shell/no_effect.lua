@@ -92,7 +92,9 @@ end
 function M.remove_defaults(sh, verb, args, typed)
   local has_removed = false
   for _, given in ipairs(given_of(verb, args)) do
-    if given.is_option and effect_problem(given, args, sh) and not verbs.has_option(verb, typed, given.field) then
+    local selects = given.declared.selects
+    if given.is_option and not (selects == true or selects and selects(args)) and effect_problem(given, args, sh)
+      and not verbs.has_option(verb, typed, given.field) then
       args[given.field], has_removed = nil, true
     end
   end

@@ -12,7 +12,7 @@ local DIALECTS = { curator = true, kazoo = true, apache = true }
 local M = {}
 
 M.OPTION = { "--appoint ID", "hand the leadership of PATH over to the candidate ID",
-  overridden_by = { "--break", "--watch" } }
+  overridden_by = { "--break", "--watch" }, selects = true }
 
 --- Returns the dialect of an election; or nil and the reason why it has no appointments.
 ---@param election zklua.Finding

@@ -247,6 +247,10 @@ local WAITS = scope("to `queue take`", { take = true, put = true, failed = true 
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
   return args.action == "take" and args.command or not ACTIONS[args.action]
 end }
+-- Without its COMMAND, a worker's `take` would print and delete the items.
+local function is_take(args)
+  return args.action == "take"
+end
 local ITEMS = { "to `queue put`, `remove`, `retry` and `discard`", function(args)
   return args.action ~= "take" and args.action ~= "failed",
     args.action == "take" and "to run a program, put -- before it: queue take PATH -- COMMAND" or nil
@@ -277,17 +281,20 @@ return {
     { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
       only = scope("to `queue take`, `retry` and `discard`",
         { take = true, retry = true, discard = true, failed = true }) }, -- `failed` lists all anyway
-    { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)", only = WORKER },
+    { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)",
+      only = WORKER, selects = is_take },
     { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure",
-      only = WORKER },
+      only = WORKER, selects = is_take },
     { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",
-      only = WORKER, requires = "--backoff" },
-    { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later", only = WORKER },
-    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER },
+      only = WORKER, selects = is_take, requires = "--backoff" },
+    { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later",
+      only = WORKER, selects = is_take },
+    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish",
+      only = WORKER, selects = is_take },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
     { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h", only = PUT },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
-      only = scope("to `queue put` and `remove`", { put = true, remove = true }) },
+      only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true },
     dialect.option("queue"),
   }),
   details = [[

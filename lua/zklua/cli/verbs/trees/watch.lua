@@ -143,7 +143,7 @@ return {
     { "-i --initial", "also run COMMAND once at startup",
       only = { "with a command after --", function(args) return args.command end } },
     { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R",
-      overridden_by = { "--recursive" } },
+      overridden_by = { "--recursive" }, selects = true },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed
