@@ -2,8 +2,10 @@
 local program = require "support.program"
 
 describe("with little memory, zklua #once", function()
+  -- Standard input is one endless line. It starts as text, because a leading NUL is refused at once.
   local function run(line)
-    local result = program.run({ "sh", "-c", 'ulimit -v 120000; exec "$0" -s memory: ' .. line, program.zklua() })
+    local result = program.run({ "sh", "-c",
+      'ulimit -v 120000; { printf ab; cat /dev/zero; } 2>/dev/null | "$0" -s memory: ' .. line, program.zklua() })
     return { result.code, result.stderr }
   end
 
@@ -12,9 +14,9 @@ describe("with little memory, zklua #once", function()
     [[-e 'zk.spawn(string.rep, "x", 1e9):wait()']],
     [[-e 'Most = ("x"):rep(3e7); pcall(function() return Most .. Most .. Most .. Most end)]]
       .. " while true do All = { All, Most:sub(1, 200) } end'",
-    "- </dev/zero", "</dev/zero", "--request-max 1G set /a @/dev/zero",
+    "-", "", "--request-max 1G set /a @/dev/zero",
   }) do
-    it("prints one line for " .. line .. " #heavy", function()
+    it(("prints one line for `%s` #heavy"):format(line), function()
       assert.same({ 1, "zklua: not enough memory\n" }, run(line))
     end)
   end
@@ -41,7 +43,7 @@ describe("with little memory, zklua #once", function()
 
   it("refuses an endless file by its limit #heavy", function()
     assert.same({ 2, "zklua: /dev/zero is larger than the limit of 16777216 bytes\n" }, run("reconfig -f /dev/zero"))
-    assert.same({ 1, "zklua: /dev/zero, line 1: the record is longer than the limit of 419430400 bytes; "
-      .. "a larger --request-max raises it; nothing was written\n" }, run("load /dev/zero /a"))
+    assert.same({ 1, "zklua: /dev/stdin, line 1: the record is longer than the limit of 419430400 bytes; "
+      .. "a larger --request-max raises it; nothing was written\n" }, run("load /dev/stdin /a"))
   end)
 end)

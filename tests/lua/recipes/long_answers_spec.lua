@@ -14,7 +14,7 @@ describe("more than one answer can have #heavy", function()
         count = count + 1
         assert.equal(count - 1, entry.number)
         return count == COUNT or nil
-      end, { timeout = 60 }))
+      end))
       return assert(log:read())
     end,
     ["members of a group"] = function(c)
