@@ -123,6 +123,8 @@ describe("a saved file #once", function()
       assert_names_utf16(run({ "-s", "memory:", "--auth", "@file", "ls", "/" }))
       assert_names_utf16(run({ "show", "/a", "--at", "0x2", "--data", "file" }))
     end
+    write("file", "\95\32" .. WIDE[2](":secret\n")) -- the first character is Chinese
+    assert_names_utf16(run({ "-s", "memory:", "--auth", "@file", "ls", "/" }))
   end)
 
   it("is uploaded byte for byte", function()

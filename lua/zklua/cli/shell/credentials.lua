@@ -21,6 +21,7 @@ function M.read_file(name)
   if text then
     text, problem = core.saved_text(text)
   end
+  problem = problem or text:find("\0", 1, true) and "it has a NUL byte, as UTF-16 does; save it as UTF-8"
   if problem then
     return nil, ("%s: %s"):format(name, problem), "USAGE"
   end
