@@ -12,7 +12,7 @@ describe("ZKLUA_API #once", function()
   local zklua = program.zklua()
 
   it("below 1.0 stops scripts, commands and piped lines, and names the upgrade step", function()
-    for _, value in ipairs({ "0.1", "0.7", "0.5\r" }) do
+    for _, value in ipairs({ "0.1", "0.7", "0.5\r", "1x" }) do
       for _, result in ipairs({ run(value, { zklua, "-e", "print(1)" }), run(value, { zklua, "ls", "/" }),
         run(value, { zklua }, "ls /\n") }) do
         assert.same({ 2, "" }, { result.code, result.stdout })
