@@ -30,9 +30,9 @@ An option or argument that would have no effect is a usage error, and the comman
 ]],
   [[
 So that wrappers and aliases work, zklua accepts a default from the environment, `rc.lua` or an alias. An alias's option
-is no default if it selects the action or its target, as `--output` does, or `--tries` for `queue take`.
-It also accepts an option that only shapes the output or the exit status, such as `--json`, `--quiet` or `-E`, and one
-whose request is met anyway, such as `--yes` where nothing asks, or `-w` beside `-n`.
+is no default if it selects the action or its target, as `--output` or a worker's `--tries` does, or requires another.
+zklua also accepts an option that only shapes the output or the exit status, such as `--json`, `--quiet` or `-E`, and
+one whose request is met anyway, such as `--yes` where nothing asks, or `-w` beside `-n`.
 ]],
   [[
 If an option is repeated, its last value is used, unless the values accumulate, as those of `--auth` do. Under the name

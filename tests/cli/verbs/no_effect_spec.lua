@@ -62,6 +62,7 @@ describe("in a command #once", function()
     { "queue put /q x -- y", "put all items before --, or all after it" },
     { "queue discard --all -d 5 /q", "--delay applies only" },
     { "queue discard -n --all /q", "--nonblock applies only to `queue take`" },
+    { "queue put -w 10m /q x", "--wait applies only" },
     { "queue retry -n /q", "--nonblock applies only" },
     { "queue remove -w 1h --id a /q", "--wait applies only" },
     { "queue peek -p 1 /q", "unknown action" },
@@ -100,7 +101,7 @@ describe("in a command #once", function()
 
   -- Each line must do and print the same with and without the parts in brackets. The last field is its error code.
   for _, row in ipairs({
-    { "queue take -n [-w 60] /q" }, { "queue take [--quiet] /q" }, { "queue put [-n -w 60 --quiet] /q x" },
+    { "queue take -n [-w 60] /q" }, { "queue take [--quiet] /q" }, { "queue put [--quiet] /q x" },
     { "queue failed [-a --container] /q" }, { "queue retry [--all --yes] /q" }, { "queue put [--id a] --id b /q x" },
     { "once --status [-n -w 1 -E 3 --quiet] /job" }, { "once --list [-w 1]" },
     { "get -b [-x] /a/b" }, { "get -x [--as text] /a/b" }, { "get --json [-b] /a/b" },
@@ -139,7 +140,7 @@ describe("in a command #once", function()
       { "tree -L 0", "-L 1 /a", "tree -L 1 /a" },
       { "queue -at3 --backoff 1 --max-backoff 2", "put /q x", "queue put /q x" },
       { "queue --container", "put --no-container /q x", "queue put /q x" },
-      { "set --acl read", "/a/b new", "set /a/b new" },
+      { "queue -n", "put /q x", "queue put /q x" },
       { "once -e 1h --force", "--list", "once --list" },
     }) do
       it(("ignores the options of `%s` that have no effect in `%s`"):format(row[1], row[2]), function()
@@ -150,6 +151,8 @@ describe("in a command #once", function()
     for _, row in ipairs({
       { "queue take -a -n --tries 3", "/q", "--tries applies only to `queue take PATH -- COMMAND`" },
       { "queue -n --timeout 5m", "take /q", "--timeout applies only" },
+      { "queue discard -n --all", "/q", "--nonblock applies only" },
+      { "set --acl creator", "/a/b secret", "--acl requires --create" },
       { "queue --id x", "retry /q", "--id applies only" },
       { "watch --output app.conf", "-R /a -- true", "--output cannot be used with --recursive" },
       { "elections --appoint b", "--break --yes /e", "--appoint cannot be used with --break" },
@@ -239,7 +242,7 @@ describe("the executable #once", function()
 
   it("does not pass an alias's option that has no effect to the process that runs the command", function()
     assert(os.execute("mkdir " .. folder .. "/zklua"))
-    files.write(folder .. "/zklua/rc.lua", 'aliases = { job = "once --container --max-backoff 5 -e 1h" }')
+    files.write(folder .. "/zklua/rc.lua", 'aliases = { job = "once --container -e 1h" }')
     local result = program.run({ ZKLUA, "-s", address }, { env = { XDG_CONFIG_HOME = folder },
       stdin = ("job --no-container -t 2 /job -- echo ran -t\n"):rep(2) })
     assert.same({ 0, "ran -t\n", "" }, { result.code, result.stdout, result.stderr })

@@ -66,9 +66,6 @@ local function effect_problem(given, args, sh)
       return ("%s cannot be used with %s; remove one of them"):format(given.name, other)
     end
   end
-  if declared.requires and not has(args, declared.requires) then
-    return ("%s requires %s"):format(given.name, declared.requires)
-  end
 end
 
 -- Returns the message about a number outside of its option's range, or nil.
@@ -112,7 +109,9 @@ function M.problem(sh, name, verb, args)
     return name .. ": missing the command to run; put it after --"
   end
   for _, given in ipairs(given_of(verb, args)) do
+    local requires = given.declared.requires
     local problem = effect_problem(given, args, sh) or range_problem(given, args)
+      or requires and not has(args, requires) and ("%s requires %s"):format(given.name, requires)
     if problem then
       return name .. ": " .. problem
     end

@@ -39,7 +39,7 @@
 ---
 ---   only           { "to `queue put`", function(args, sh) }: where it has an effect
 ---   overridden_by  { "--status", "--list" }: the options with which it has none
----   requires       "--check" or "--dialect dubbo": the option without which it has none
+---   requires       "--check" or "--dialect dubbo": the option without which it has none, also in an alias
 ---   selects        true, or function(args): the option says what to do or to what, so it is an error also if an alias
 ---                  gives it. Any other option of an alias is a default, and is dropped where it has no effect
 local argparse = require "argparse"

@@ -241,15 +241,17 @@ local function scope(text, actions)
   end }
 end
 
-local PUT = scope("to `queue put`", { put = true })
--- `put` and `failed` never wait. Before a deletion, -n could be meant as a dry run and -w as a delay.
-local WAITS = scope("to `queue take`", { take = true, put = true, failed = true })
+local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take`", { take = true })
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
   return args.action == "take" and args.command or not ACTIONS[args.action]
 end }
 -- Without its COMMAND, a worker's `take` would print and delete the items.
 local function is_take(args)
   return args.action == "take"
+end
+-- Before a deletion, -n could be meant as a dry run and -w as a delay.
+local function deletes(args)
+  return args.action == "remove" or args.action == "discard"
 end
 local ITEMS = { "to `queue put`, `remove`, `retry` and `discard`", function(args)
   return args.action ~= "take" and args.action ~= "failed",
@@ -275,8 +277,8 @@ return {
   end,
   command_only = AFTER_SEPARATOR,
   options = container.options("persistent", {
-    { "-n --nonblock", "take: do not wait if the queue is empty", only = WAITS },
-    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h", only = WAITS },
+    { "-n --nonblock", "take: do not wait if the queue is empty", only = TAKE, selects = deletes },
+    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h", only = TAKE, selects = deletes },
     { "--quiet", "take: print no message if -n or -w finds no item; errors are still printed" },
     { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
       only = scope("to `queue take`, `retry` and `discard`",
