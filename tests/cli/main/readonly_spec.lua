@@ -53,6 +53,11 @@ describe("--readonly #once", function()
     assert.matches(REFUSAL, result.stderr, 1, true)
   end)
 
+  it("rejects a reconfig", function()
+    local result = run({ "-e", 'print((select(3, assert(zk.connect()):reconfig({ leaving = "3" }))))' })
+    assert.same({ 0, "READONLY\n" }, { result.code, result.stdout }, result.stderr)
+  end)
+
   it("allows reads, watches and authentication, without a warning", function()
     local result = run({ "-e", [[
       local c = assert(zk.connect({ auth = { { "digest", "ann:secret" } } }))

@@ -30,7 +30,7 @@ return function(machine)
   end
   local acl, problem = acl_text.parse(value)
   local is_list, encoded = pcall(acls.encode, acl)
-  problem = problem or not is_list and encoded:gsub("^%S+:%d+: ", "") or problem_of(encoded)
+  problem = problem or not is_list and tostring(encoded):gsub("^%S+:%d+: ", "") or encoded and problem_of(encoded)
   if problem then
     return nil, nil, ("%s: %s. The setting also accepts creator, read and open"):format(setting, problem)
   end
