@@ -65,14 +65,14 @@ function check.list(list, name)
 end
 
 --- Raises for a hole, and for a named key in a list, as in `zk.run{ "ls", timeout = 5 }`.
----@param list any  only a table without a metatable is checked
+---@param list any  only a table is checked, and its keys only if it has no metatable
 ---@param name string
 ---@param advice string|nil  default: to move the key to the options
 ---@param allowed string|nil  a key that the list may have
 function check.only_items(list, name, advice, allowed)
-  if type(list) == "table" and not getmetatable(list) then
+  if type(list) == "table" then
     check.list(list, name)
-    for key in pairs(list) do
+    for key in pairs(getmetatable(list) and {} or list) do
       if type(key) == "string" and key ~= "n" and key ~= allowed then -- `n` is that of table.pack
         wrong(("%s must be a list, but has the key %q: %s"):format(name, key,
           advice or "pass options in a table after the list"))

@@ -107,9 +107,6 @@ local function find_servers(runtime, servers, secure)
       wrong(source)
     end
   end
-  if type(servers) == "table" then
-    check.list(servers, "servers")
-  end
   local place, problem = connect_string.parse(servers, machine, secure)
   if not place then
     wrong(source and source .. ": " .. problem or problem)

@@ -183,11 +183,11 @@ end
 
 --- Adds all or none, in this order, in one transaction; their paths.
 function Queue:put_all(list, options)
-  check.list(list, "list")
+  check.value(list, "table", "list")
+  check.only_items(list, "list")
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end
-  check.only_items(list, "list")
   return add(self, list, options, PUT)
 end
 

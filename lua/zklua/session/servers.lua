@@ -7,6 +7,7 @@
 --- `zklua` with verbs, and its console: see cli/shell/settings.lua. While a file is
 --- read it sees nothing and can do nothing else. What is wrong with one is told, for a program that
 --- would pass over it and lock on this machine alone would do harm.
+local check = require "zklua.base.check"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local login = require "zklua.session.login"
@@ -88,10 +89,9 @@ local function server_problem(server, machine)
     end
   end
   local address = address_of(server)
-  for key in pairs(type(address) == "table" and address or {}) do
-    if type(key) == "string" then
-      return key .. " is inside the list of hosts; move it after that list"
-    end
+  local is_list, fault = pcall(check.only_items, address, "the address", "put options after that list")
+  if not is_list then
+    return (tostring(fault):gsub("^%S+:%d+: ", ""))
   end
   local place, problem = connect_string.parse(address, machine)
   return not place and problem or nil

@@ -83,7 +83,7 @@ describe("rc.lua #once", function()
         ":1: servers.shop: production must be a boolean, not a string",
       ["servers = { shop = { 'zk1:2181', 'zk2:2181' } }"] = ":1: servers.shop: unknown item 2; write all hosts in one",
       ["servers = { shop = { { 'memory:', production = true } } }"] =
-        ":1: servers.shop: production is inside the list of hosts; move it after that list",
+        ':1: servers.shop: the address must be a list, but has the key "production": put options after that list',
       ["servers = { 'zk1:2181', shop = 'memory:' }"] = ":1: each entry of servers needs a name",
       ["aliases = { 'll = ls -s' }"] = ":1: each entry of aliases needs a name",
       ["aliases = { ll = { 'ls', '-s' } }"] = ":1: aliases.ll: expected a command line",

@@ -246,9 +246,7 @@ local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
   return args.action == "take" and args.command or not ACTIONS[args.action]
 end }
 -- Without its COMMAND, a worker's `take` would print and delete the items.
-local function is_take(args)
-  return args.action == "take"
-end
+local is_take = TAKE[2]
 -- Before a deletion, -n could be meant as a dry run and -w as a delay.
 local function deletes(args)
   return args.action == "remove" or args.action == "discard"
