@@ -62,6 +62,16 @@ bool zkl_is_in_image(void)
     return access(ZKL_IMAGE_CFG_COPY, F_OK) == 0;
 }
 
+/* The image's own zoo.cfg would start an ensemble member as a standalone server. */
+static bool check_named(const struct zkl_setup *setup)
+{
+    struct zkl_setup usual;
+    zkl_setup_choose(&usual, NULL, NULL);
+    return strcmp(setup->cfg, ZKL_IMAGE_CFG) != 0 || strcmp(usual.cfg, ZKL_IMAGE_CFG) == 0 ||
+           zkl_complain(ZKL_IMAGE_CFG " is the image's default, and would override this "
+                                      "container's settings: do not name it or its directory");
+}
+
 static int run_zk_server(int argc, char **argv, bool may_leave_root)
 {
     struct zkl_setup setup;
@@ -75,7 +85,7 @@ static int run_zk_server(int argc, char **argv, bool may_leave_root)
         if (!leave_root()) return ZKL_EXIT_FAILED;
         zkl_setup_choose(&setup, directory, name); /* /conf may no longer be writable */
     }
-    if (starts && !zkl_setup_prepare(&setup)) return ZKL_EXIT_USAGE;
+    if (starts && !(check_named(&setup) && zkl_setup_prepare(&setup))) return ZKL_EXIT_USAGE;
     if (!starts && setup.kind == ZKL_SETUP_GENERATED) zkl_setup_find_generated(&setup);
     if (setup.kind != ZKL_SETUP_REPLACED) setenv("ZOOCFGDIR", setup.directory, 1);
     const char *logs = zkl_variable(environ, "ZOO_LOG_DIR");

@@ -141,12 +141,6 @@ bool zkl_setup_prepare(const struct zkl_setup *setup)
     int64_t id;
     const char *wrong = zkl_variables_id(environ, &id);
     if (wrong != NULL) return zkl_complain("%s", wrong);
-    if (setup->kind == ZKL_SETUP_EXISTING && strcmp(setup->cfg, ZKL_IMAGE_CFG) == 0 &&
-        !zkl_setup_is_image_cfg_replaced()) {
-        return zkl_complain("%s is the image's default, for a standalone server without settings: "
-                            "do not name it, or mount your own file there",
-                            setup->cfg);
-    }
     if (!zkl_setup_check_foreign_variables(may_refuse)) return false;
     if (setup->kind == ZKL_SETUP_BUILT_IN && !zkl_setup_exists(setup->cfg)) {
         return zkl_complain("a volume hides %s: put that file in it, or set ZOO_MY_ID=1 to start "

@@ -23,7 +23,7 @@ static bool is_conf_directory(const char *directory)
             strcmp(real, real_conf) == 0);
 }
 
-bool zkl_setup_is_image_cfg_replaced(void)
+static bool is_image_cfg_replaced(void)
 {
     char *text = zkl_setup_read_text(ZKL_IMAGE_CFG),
          *copy = zkl_setup_read_text(ZKL_IMAGE_CFG_COPY);
@@ -61,7 +61,7 @@ void zkl_setup_choose(struct zkl_setup *setup, const char *directory, const char
     } else {
         snprintf(named, sizeof named, "%s/%s", setup->directory, name);
     }
-    if (!is_named && zkl_setup_is_image_cfg_replaced()) {
+    if (!is_named && is_image_cfg_replaced()) {
         choose(setup, ZKL_SETUP_REPLACED, ZKL_IMAGE_CFG);
     } else if (zkl_setup_exists(named) || strcmp(named, usual) != 0 ||
                !is_conf_directory(setup->directory)) {

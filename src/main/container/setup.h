@@ -3,7 +3,6 @@
 #define ZKLUA_MAIN_CONTAINER_SETUP_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #define ZKL_IMAGE_CFG "/etc/zookeeper/zoo.cfg"
 /* A copy of the image's own ZKL_IMAGE_CFG. Only the image has it. */
@@ -22,7 +21,6 @@ struct zkl_setup {
     char cfg[2 * PATH_MAX];
 };
 
-bool zkl_setup_is_image_cfg_replaced(void);
 /* `directory` and `name` are what the command line of zkServer.sh has, or NULL. Changes nothing. */
 void zkl_setup_choose(struct zkl_setup *setup, const char *directory, const char *name);
 /* For a command that starts no server: the file that the running server, which may be of another

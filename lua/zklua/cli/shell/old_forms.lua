@@ -36,13 +36,10 @@ local function arguments_in(words, verb)
   return places
 end
 
--- Returns the words with `option` in place of one, or before an earlier `--`, so that it overrides the same option.
-local function rewritten(words, place, option)
-  local new = {}
+-- The words with an option in front, and without the one that said so.
+local function rewritten(words, place, ...)
+  local new = { ... }
   for i, word in ipairs(words) do
-    if i == place or word == "--" then
-      new[#new + 1], option = option, nil
-    end
     new[#new + 1] = i ~= place and word or nil
   end
   return new
@@ -67,7 +64,7 @@ function M.version(words, verb, count)
   local places = arguments_in(words, verb)
   local last = places[count]
   if #places == count and words[places[1]]:find("^/") and words[last]:find("^%-?%d+$") then
-    return rewritten(words, last, "--version=" .. words[last])
+    return rewritten(words, last, "-v", words[last])
   end
   return words
 end
