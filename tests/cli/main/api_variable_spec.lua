@@ -28,7 +28,7 @@ describe("ZKLUA_API #once", function()
   end)
 
   it("may be empty, or name a release with the current behaviour", function()
-    for _, value in ipairs({ "", "1.0", "1.2", "2.0" }) do
+    for _, value in ipairs({ "", "1.0", "1.2", "1.2\r", "2.0" }) do
       local result = run(value, { zklua, "-e", "print(1)" })
       assert.same({ 0, "1\n", "" }, { result.code, result.stdout, result.stderr })
     end
