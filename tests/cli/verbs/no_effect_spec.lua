@@ -87,6 +87,8 @@ describe("in a command #once", function()
     { "removewatches --dry-run /a", "--dry-run applies only" },
     { "printwatches --dry-run off", "--dry-run applies only" },
     { "quit --dry-run", "--dry-run applies only" },
+    { "set -v 7 /a/b offset -1", "too many arguments" }, { "set -v 0 /a/b new 7", "too many arguments" },
+    { "delete -v 0 /a/b 7", "must begin with /" },
     { "set --acl read /a/b x", "set: --acl requires --create" },
     { "set --acl read /a/b x", "set: --acl requires --create", ZKCLI },
     { "wait --exact /a", "wait: --exact requires --value" },
@@ -109,7 +111,6 @@ describe("in a command #once", function()
     { "get [--literal --dry-run] /a/b" }, { "config --json [-c]" }, { "ls -R [-s] /a" }, { "ls -s [-s] /a" },
     { "setAcl -R [-s] /a open", COMPAT }, { "elections --break [-l] /a", nil, "EMPTY" },
     { "find [-n a] --name=b /a" }, { "set [-v 7] /a/b new -v 0" }, { "every -n 1 1 tree [-L 0] -L 1 /a" },
-    { "set [-v 7] /a/b new 0" }, { "set [-v 7] -- /a/b new 0" }, { "set /a/b new [7] -v 0" },
     { "get [-w] /a/b", COMPAT }, { "ls [-w] /a", COMPAT }, { "stat [-w] /a", COMPAT }, { "config [-w]", COMPAT },
     { "set -v 0 [-v 7] /a/b new", ZKCLI }, { "removewatches -c [-d] /a", ZKCLI, "NOWATCHER" },
   }) do
@@ -149,10 +150,13 @@ describe("in a command #once", function()
     end
 
     for _, row in ipairs({
-      { "queue take -a -n --tries 3", "/q", "--tries applies only to `queue take PATH -- COMMAND`" },
+      { "queue take -a -n --tries 3", "/q", "--tries applies only to `queue take PATH -- COMMAND`; " .. SEPARATOR },
       { "queue -n --timeout 5m", "take /q", "--timeout applies only" },
       { "queue discard -n --all", "/q", "--nonblock applies only" },
       { "set --acl creator", "/a/b secret", "--acl requires --create" },
+      { "queue discard --all -d 1h", "/q", "--delay applies only" },
+      { "queue discard --all -t 5", "/q", "--tries applies only" },
+      { "page --dry-run", "--write", "--dry-run cannot be used with --write" },
       { "queue --id x", "retry /q", "--id applies only" },
       { "watch --output app.conf", "-R /a -- true", "--output cannot be used with --recursive" },
       { "elections --appoint b", "--break --yes /e", "--appoint cannot be used with --break" },

@@ -1,5 +1,7 @@
 --- What zkCli took before 3.5 and tutorials still print, as the options of today. Each function is
 --- for the field `words` of a verb.
+local verbs = require "zklua.cli.shell.verb"
+
 local M = {}
 
 -- Whether the word is an option whose value is the next word: "-v", or "-sv" of several.
@@ -59,11 +61,12 @@ function M.watch(words, verb)
 end
 
 --- `set /a x 3` as `set -v 3 /a x`: the `count`-th argument is a version when it is a number and the
---- last.
+--- last, unless there is a `-v`.
 function M.version(words, verb, count)
   local places = arguments_in(words, verb)
   local last = places[count]
-  if #places == count and words[places[1]]:find("^/") and words[last]:find("^%-?%d+$") then
+  if #places == count and words[places[1]]:find("^/") and words[last]:find("^%-?%d+$")
+    and not verbs.has_option(verb, words, "version") then
     return rewritten(words, last, "-v", words[last])
   end
   return words

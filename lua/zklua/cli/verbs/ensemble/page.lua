@@ -24,7 +24,7 @@ return {
     { "-n --no-browser", "print the URL without opening a browser" },
     { "-D --data DIR", "the server's data directory, for history (default: the one that it reports, if readable)" },
   },
-  common = { { "--dry-run", overridden_by = { "--write" } } },
+  common = { { "--dry-run", overridden_by = { "--write" }, selects = true } },
   details = [[
 page                   serve the web UI for the default servers until Ctrl-C
 page -s prod --write   use other servers, and allow changes

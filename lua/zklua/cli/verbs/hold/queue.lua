@@ -242,18 +242,19 @@ local function scope(text, actions)
 end
 
 local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take`", { take = true })
+local RUN = "to run a program, put -- before it: queue take PATH -- COMMAND"
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
-  return args.action == "take" and args.command or not ACTIONS[args.action]
+  return args.action == "take" and args.command or not ACTIONS[args.action], args.action == "take" and RUN or nil
 end }
--- Without its COMMAND, a worker's `take` would print and delete the items.
-local is_take = TAKE[2]
--- Before a deletion, -n could be meant as a dry run and -w as a delay.
+-- Before a deletion, an option could be meant as a dry run, a delay or a filter.
 local function deletes(args)
   return args.action == "remove" or args.action == "discard"
 end
+local function consumes(args) -- without its COMMAND, a worker's `take` prints and deletes the items
+  return args.action == "take" or deletes(args)
+end
 local ITEMS = { "to `queue put`, `remove`, `retry` and `discard`", function(args)
-  return args.action ~= "take" and args.action ~= "failed",
-    args.action == "take" and "to run a program, put -- before it: queue take PATH -- COMMAND" or nil
+  return args.action ~= "take" and args.action ~= "failed", args.action == "take" and RUN or nil
 end }
 local AFTER_SEPARATOR = { "to `queue take`, or in place of DATA", function(args)
   return args.action == "take", args.action == "put" and "put all items before --, or all after it" or nil
@@ -282,17 +283,19 @@ return {
       only = scope("to `queue take`, `retry` and `discard`",
         { take = true, retry = true, discard = true, failed = true }) }, -- `failed` lists all anyway
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)",
-      only = WORKER, selects = is_take },
+      only = WORKER, selects = consumes },
     { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure",
-      only = WORKER, selects = is_take },
+      only = WORKER, selects = consumes },
     { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",
-      only = WORKER, selects = is_take, requires = "--backoff" },
+      only = WORKER, selects = consumes, requires = "--backoff" },
     { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later",
-      only = WORKER, selects = is_take },
+      only = WORKER, selects = consumes },
     { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish",
-      only = WORKER, selects = is_take },
-    { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
-    { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h", only = PUT },
+      only = WORKER, selects = consumes },
+    { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)",
+      only = PUT, selects = deletes },
+    { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h",
+      only = PUT, selects = deletes },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
       only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true },
     dialect.option("queue"),
