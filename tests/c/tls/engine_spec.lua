@@ -485,7 +485,7 @@ describe("TLS", function()
         made:openssl("pkey -in zk1.key -aes128 -passout pass:secret -out locked.key")
         made:write("open.pem", made:read("zk1.pem") .. made:read("zk1.key"))
         made:write("half.pem", made:read("ca.pem"):sub(1, 300))
-        made:write("zeros", "00" .. ("\0"):rep(70000)) -- a NUL at the start is refused as UTF-16
+        made:write("zeros", "ab" .. ("\0"):rep(70000)) -- a NUL at the start is refused as UTF-16
         for _, name in ipairs({ "ca", "cert", "key" }) do
           local file = case[2][name]
           case[2][name] = file and file:sub(1, 1) ~= "/" and made:file(file) or file
