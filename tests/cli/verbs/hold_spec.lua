@@ -402,7 +402,8 @@ describe("a command under a lock #once", function()
     for _, line in ipairs({ { "once", path, "-t", "0", "--", "true" },
       { "queue", "take", path, "-t", "0", "--", "true" } }) do
       result = run(line)
-      assert.same({ 64, "zklua: invalid --tries 0: expected at least 1\n" }, { result.code, result.stderr })
+      assert.same({ 64, ("zklua: %s: invalid --tries 0: expected 1 to 9007199254740992\n"):format(line[1]) },
+        { result.code, result.stderr })
     end
   end)
 

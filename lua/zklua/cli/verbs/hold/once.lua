@@ -55,7 +55,7 @@ return {
   options = container.options("containers", turn.wait_options({
     { "-e --every TIME", "the period, such as 12h for a nightly job (default: run only once, ever)",
       overridden_by = LISTINGS },
-    { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS },
+    { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS, range = hold.TRIES },
     { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure",
       overridden_by = LISTINGS },
     { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)",

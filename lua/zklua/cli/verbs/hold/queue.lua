@@ -283,7 +283,7 @@ return {
       only = scope("to `queue take`, `retry` and `discard`",
         { take = true, retry = true, discard = true, failed = true }) }, -- `failed` lists all anyway
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)",
-      only = WORKER, selects = consumes },
+      range = hold.TRIES, only = WORKER, selects = consumes },
     { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure",
       only = WORKER, selects = consumes },
     { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",

@@ -14,7 +14,7 @@ local started_file = require "zklua.cli.verbs.hold.started_file"
 local uv = require "luv"
 local value_options = require "zklua.cli.shell.value_options"
 
-local M = {}
+local M = { TRIES = { least = 1, most = 9007199254740992 } } -- the range of --tries
 
 --- The exit status by code, as sysexits.h has it; 76 is what that has no use for here.
 local STATUS = {
@@ -161,11 +161,6 @@ end
 ---@param connect function|nil  returns the client; default: M.client
 function M.apart(fn, connect)
   return function(sh, args, ...)
-    if args.tries and args.tries < 1 then
-      return nil, ("invalid --tries %.0f: expected at least 1"):format(args.tries), "USAGE"
-    elseif args.tries and args.tries > 2 ^ 53 then
-      return nil, ("invalid --tries %s: expected 1 to %.0f"):format(args.tries, 2 ^ 53), "USAGE"
-    end
     local is_clear, why = started_file.clear(args.started_file)
     if not is_clear then
       return nil, why, "USAGE"

@@ -94,7 +94,7 @@ return {
   writes = true,
   arguments = { { "PATH+", "the nodes to delete; / means everything except /zookeeper" } },
   options = {
-    { "-b --batch N", "delete at most N nodes in one transaction (default: 1000)" },
+    { "-b --batch N", "delete at most N nodes in one transaction (default: 1000)", range = { least = 1 } },
     { "-f --if-exists", "do not fail if a node does not exist" },
   },
   details = [[
@@ -113,9 +113,6 @@ The deletion is not atomic: other clients see the nodes disappear, children befo
 `rmr` is the legacy name.]],
 
   run = function(sh, args)
-    if args.batch and args.batch < 1 then
-      return nil, ("invalid --batch %.0f: expected at least 1"):format(args.batch), "USAGE"
-    end
     for _, word in ipairs(args.path) do
       if word:find("[^/]//+$") or not sh.exact and word:find("//[^/]*[*?]") then -- /tenants/$empty/*
         return nil, ("the path %q has an empty component, perhaps from an unset variable; nothing was deleted")
