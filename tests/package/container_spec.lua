@@ -161,6 +161,7 @@ describe("the container #once", function()
       assert_has(refusal({ command = { "zkServer.sh", "start-foreground", "/etc/zookeeper/zoo.cfg" },
         env = { ZOO_MY_ID = "1", ZOO_SERVERS = "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181" } }),
         "/etc/zookeeper/zoo.cfg is the image's default", "do not name it")
+      assert_has(refusal({ env = { ZOOCFG = "/etc/zookeeper/zoo.cfg", ZOO_MY_ID = "1" } }), "is the image's default")
       local container = host:run({ command = { "zkServer.sh", "start-foreground", "/etc/zookeeper/zoo.cfg" } })
       assert.is_true(container:is_healthy())
     end)

@@ -78,12 +78,13 @@ static int run_zk_server(int argc, char **argv, bool may_leave_root)
     int at = argc > 2 && strcmp(argv[1], "--config") == 0 ? 3 : 1;
     if (argc <= at || argc > at + 2) return zkl_zk_server_main(argc, argv);
     const char *directory = at == 3 ? argv[2] : NULL, *name = argv[at + 1];
+    const char *file = name != NULL ? name : zkl_variable(environ, "ZOOCFG");
     bool starts = strncmp(argv[at], "start", 5) == 0 || strcmp(argv[at], "restart") == 0;
-    zkl_setup_choose(&setup, directory, name);
+    zkl_setup_choose(&setup, directory, file);
     bool is_official = setup.kind == ZKL_SETUP_EXISTING || setup.kind == ZKL_SETUP_GENERATED;
     if (starts && is_official && may_leave_root && geteuid() == 0) {
         if (!leave_root()) return ZKL_EXIT_FAILED;
-        zkl_setup_choose(&setup, directory, name); /* /conf may no longer be writable */
+        zkl_setup_choose(&setup, directory, file); /* /conf may no longer be writable */
     }
     if (starts && !(check_named(&setup) && zkl_setup_prepare(&setup))) return ZKL_EXIT_USAGE;
     if (!starts && setup.kind == ZKL_SETUP_GENERATED) zkl_setup_find_generated(&setup);
@@ -130,7 +131,7 @@ static int run_shell_command(char **argv)
                      argv[0]);
         return EXIT_NOT_FOUND;
     }
-    zkl_setup_choose(&setup, NULL, NULL);
+    zkl_setup_choose(&setup, NULL, zkl_variable(environ, "ZOOCFG"));
     zkl_setup_prepare(&setup); /* if that fails, so does a later start; a shell is still useful */
     execvp(argv[0], argv);
     zkl_complain("cannot run %s: %s", argv[0], strerror(errno));

@@ -51,7 +51,6 @@ void zkl_setup_choose(struct zkl_setup *setup, const char *directory, const char
 {
     char usual[sizeof setup->cfg], named[sizeof setup->cfg];
     const char *data = zkl_variable(environ, "ZOO_DATA_DIR");
-    if (name == NULL) name = zkl_variable(environ, "ZOOCFG");
     bool is_named = name != NULL || directory != NULL;
     if (name == NULL) name = "zoo.cfg";
     snprintf(setup->directory, PATH_MAX, "%s", directory != NULL ? directory : cfg_directory());

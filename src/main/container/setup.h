@@ -21,7 +21,7 @@ struct zkl_setup {
     char cfg[2 * PATH_MAX];
 };
 
-/* `directory` and `name` are what the command line of zkServer.sh has, or NULL. Changes nothing. */
+/* `directory` and `name` are what zkServer.sh is given, also by ZOOCFG, or NULL. Changes nothing. */
 void zkl_setup_choose(struct zkl_setup *setup, const char *directory, const char *name);
 /* For a command that starts no server: the file that the running server, which may be of another
  * user, has generated; the image's own if there is none. */
