@@ -63,6 +63,7 @@ describe("in a command #once", function()
     { "queue discard --all -d 5 /q", "--delay applies only" },
     { "queue discard -n --all /q", "--nonblock applies only to `queue take`" },
     { "queue put -w 10m /q x", "--wait applies only" },
+    { "queue remove --id a --id b /q", "give --id only once" },
     { "queue retry -n /q", "--nonblock applies only" },
     { "queue remove -w 1h --id a /q", "--wait applies only" },
     { "queue peek -p 1 /q", "unknown action" },

@@ -297,7 +297,7 @@ return {
     { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h",
       only = PUT, selects = deletes },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
-      only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true },
+      only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true, repeatable = true },
     dialect.option("queue"),
   }),
   details = [[

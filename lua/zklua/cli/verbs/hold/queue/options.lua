@@ -36,8 +36,12 @@ end
 ---@param args table
 ---@return string|nil problem
 local function check_id(args)
+  local given = args.id
+  args.id = given[#given]
   if not args.id then
     return nil
+  elseif given[2] and args.action == "remove" then
+    return "give --id only once: `queue remove` would leave the other item in the queue"
   elseif #args.id == 0 or #args.id > ids.MAX then
     return ("invalid --id: expected 1 to %d bytes, got %d"):format(ids.MAX, #args.id)
   elseif args.action == "put" and args.data[2] then
@@ -61,7 +65,7 @@ local function read_names(args)
   end
 end
 
---- Also converts the worker's times in `args` to seconds, and sets `args.names` if dead letters are named.
+--- Also converts the worker's times in `args` to seconds, keeps the last id, and sets `args.names` for dead letters.
 ---@param args table
 ---@return string|nil problem
 return function(args)
