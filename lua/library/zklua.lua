@@ -4606,8 +4606,7 @@ function Queue:size(options) end
 --- print(assert(mail:peek()).data, (mail:size())) --> password reset 2
 --- ```
 ---
---- Errors: EMPTY (no item is ready), FOREIGN, NOAUTH, READONLY (a delayed item needs the server's clock, which is read
---- by a write).
+--- Errors: EMPTY (no item is ready), FOREIGN, NOAUTH.
 ---@param options zklua.CallOptions|nil  time limit
 ---@return zklua.PeekedItem|nil item  the item's data and path
 ---@return string|nil message  error message

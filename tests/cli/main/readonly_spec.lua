@@ -53,6 +53,18 @@ describe("--readonly #once", function()
     assert.matches(REFUSAL, result.stderr, 1, true)
   end)
 
+  it("reads a queue that has delayed items", function()
+    local queue = c:queue("/mail")
+    assert(queue:put("due", { delay = 0.001 }) and queue:put("later", { delay = 3600 }))
+    local result = run({ "-e", [[
+      local queue = assert(zk.connect()):queue("/mail")
+      while assert(queue:size({ state = "ready" })) == 0 do
+        zk.sleep(0.05)
+      end
+      print(assert(queue:peek()).data, (queue:size({ state = "delayed" })))]] })
+    assert.same({ 0, "due\t1\n" }, { result.code, result.stdout }, result.stderr)
+  end)
+
   it("rejects a reconfig", function()
     local result = run({ "-e", 'print((select(3, assert(zk.connect()):reconfig({ leaving = "3" }))))' })
     assert.same({ 0, "READONLY\n" }, { result.code, result.stdout }, result.stderr)

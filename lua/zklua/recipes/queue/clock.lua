@@ -11,6 +11,7 @@ local by_caller = require "zklua.base.by_caller"
 local caller = require "zklua.base.caller"
 local core = require "zklua.core"
 local ignored = require "zklua.base.ignored"
+local readonly = require "zklua.base.readonly"
 local retry = require "zklua.contender.retry"
 
 local LATEST = 16 ^ 11 - 1 -- that fits into a name
@@ -40,7 +41,9 @@ end
 function clock.now(client, deadline, fail_fast)
   local session, now = client:present_session(), client.runtime:now()
   local known, message, code = session.clock, nil, nil
-  if not known or now - known.at > KEPT then
+  if readonly.is_set then -- it can neither ask nor take an item, so this host's clock will do
+    return os.time() * 1000, os.time() * 1000 + 1000
+  elseif not known or now - known.at > KEPT then
     for _ = 1, 2 do
       known, message, code =
         retry.persist(client, session, "while reading the server's time", ask, client, deadline, fail_fast)
