@@ -21,7 +21,7 @@ return function(file, command)
   local function nginx(...)
     local argv = { table.unpack(command) }
     for _, word in ipairs({ ... }) do argv[#argv + 1] = word end
-    return assert(zk.run(argv)).code == 0
+    return assert(zk.run(argv, { check = false })).code == 0
   end
 
   --- Whether nginx accepts the text on its own. This resolves its host names too.

@@ -15,14 +15,14 @@ local zk = require "zklua"
 local STATE, ADDRESS, RECORD = "/demo/redis-state", "^(.+):(%d+)$", "^replid=(%x+) offset=(%d+) keys=(%d+)$"
 local host, port = (arg[1] or ""):match(ADDRESS)
 assert(host, "usage: redis_sidecar.lua HOST:PORT")
-assert(zk.run({ "redis-cli", "--version", check = true }), "cannot run redis-cli: install it, or check PATH")
+assert(zk.run({ "redis-cli", "--version" }), "cannot run redis-cli: install it, or check PATH")
 local c = assert(zk.connect({ session_timeout = 6, wait = false }))
 local election = c:election("/demo/redis", { id = arg[1], grace = 3 }) -- 3 s to step down
 
 ---@type fun(...: string): string|nil, string
 local function redis(...) -- without -e, redis-cli exits with status 0 after an error reply
   local result, why = zk.run({ "redis-cli", "-e", "-h", host, "-p", port, ... },
-    { check = true, stderr = "capture", timeout = 2 })
+    { stderr = "capture", timeout = 2 })
   return result and result.stdout, why or ""
 end
 

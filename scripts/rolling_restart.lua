@@ -35,7 +35,7 @@ local function restart(held)
 
   -- Record a failure first: a host that dies cannot report it, and its lock passes to the next host.
   assert(held:set(rollout, host .. " began its restart and has not finished (killed, or session lost?)"))
-  local result, message = zk.run(command, { check = true, timeout = timeout, stdout = "inherit" })
+  local result, message = zk.run(command, { timeout = timeout, stdout = "inherit" })
   if result then
     assert(held:transaction():create(rollout .. "/" .. host):set(rollout, ""):commit())
     return nil

@@ -74,6 +74,13 @@ local zk = {}
 --- values in between. `journal:each` passes the entries one by one. Caches, groups, elections and service discovery
 --- have a method `changes`, which returns a stream.
 ---
+--- If the function of a live value, settings or a stream returns nil and a message, `each` logs that and continues.
+---
+--- ### Loops over a stream
+---
+--- `for value in stream do` ends when the stream is closed, its client has ended, or the *task*'s waits are interrupted.
+--- At any other failure, such as NOAUTH or FOREIGN, the loop raises an error.
+---
 --- ### Units of time
 ---
 --- Durations are in seconds, and may be fractional. The timestamps `since`, `time` and `start` are seconds since 1970
@@ -196,40 +203,22 @@ local zk = {}
 
 -- What a callback returns ---------------------------------------------------------------------
 
---- To fail a job, raise an error, or return `nil, message` as the first two results. The table shows how each call
---- treats the results of your function. "Returned" and "raised" mean that the call passes them on to its own caller.
+--- A job's function fails if it raises an error, or returns `false`, `nil` and a message, or the `zklua.RunResult` of a
+--- failed command. A leading `true` is skipped, so a failure also counts when `pcall`, `zk.timeout` or `lock:with` passes
+--- it on. The `false` with which `c:once`, `c:exists` or `held:sleep` answers is a success.
 ---
---- | function given to | `nil, message` | `false, message` | a raised error | other results |
---- |---|---|---|---|---|
---- | `queue:each` | fails | succeeds † | fails | acknowledge the item |
---- | `tasks:work` | fails | succeeds † | fails | a string or number is the job's result; a table is dropped † |
---- | `once:run` | fails, returned | succeeds, returned after `true` † | fails, raised | returned after `true` |
---- | `c:share` | fails, returned | fails, raised | fails, raised | a string is stored |
---- | `check` of `c:settings` | fails | fails | fails | a true value accepts the version |
---- | `journal:each` | succeeds, ignored † | succeeds, returned † | fails, raised | any but `nil` end `each` |
---- | `stream:each`, `live:each`, `settings:each`, `changes:each` | ignored † | returned | raised | any but `nil` end `each` |
---- | `partition:each` | ignored † | ignored † | raised | ignored; the member keeps the item |
---- | `c:update` | ignored † | raised | raised | a string is written; `nil` writes nothing |
---- | `c:retry` | returned; a transient code repeats the step | returned | raised | returned |
---- | `c:wait_until` | returned; a transient code keeps waiting | ignored | raised | a true value ends the wait |
---- | `live:wait` | ignored | ignored | raised | a true value ends the wait |
---- | `lock:with`, `held:with`, `election:campaign`, `zk.timeout`, `zk.shield`, `zk.group`, `zk.spawn` | returned after `true` | returned after `true` | raised | returned after `true`; for a task, only by `task:wait` |
---- | `c:on`, the option `watch` | ignored † | ignored † | sent to `on_error` | ignored |
+--- The rule applies to `queue:each`, `tasks:work`, `once:run` and `zk.test`. In `journal:each`, `partition:each` and
+--- `c:update`, a returned failure is raised as an error, unless it is a `false` without a message.
 ---
---- † Logs a warning with the function's line and the fix.
+--- ### Passing on an answer
 ---
---- ### Results that do not fail a job
+--- Return all results of `c:once`, `c:exists` or `held:sleep`, or none. `return (c:once(path, fn))` keeps only the
+--- `false`, and so fails the job.
 ---
---- * `return pcall(f)` and `return lock:try()` report a failure as `false, message`, which counts as success.
---- * `return zk.run(argv)` succeeds whatever the command's exit status, unless you pass `check = true`.
---- * `return zk.timeout(60, f)` fails the job at the time limit, or if `f` raises an error. If `f` returns
----   `nil, message`, the job succeeds, because `zk.timeout` puts `true` in front.
+--- ### os.execute on LuaJIT
 ---
---- ### Warnings about results
----
---- `true, nil, message` and the result of a failed command log a warning wherever `false, message` does. A plain
---- `false` logs none, and neither does the `false` of `c:exists`, `held:sleep` or `once:run`. The warning says what
---- to return if the result is intended.
+--- If LuaJIT was built without Lua 5.2 compatibility, `os.execute` returns only a number, which is a success. Write
+--- `return os.execute(command) == 0` there.
 
 -- Glossary ------------------------------------------------------------------------------------
 
@@ -511,7 +500,7 @@ local zk = {}
 ---| "EXHAUSTED" # a job of `c:once` has failed `tries` times in this period, or a *distributed task* is a *dead letter*
 ---| "TOOLARGE" # the reply to `read_many`, or a node of a cache or live value, exceeds `reply_max`
 ---| "LIMIT" # a request exceeds a limit of the client and was not sent, or a recipe's limit or counter is exhausted
----| "COMMANDFAILED" # `zk.run` with `check`: the command exited with a non-zero status, or was killed by a signal
+---| "COMMANDFAILED" # the command of `zk.run` exited with a non-zero status, or was killed by a signal
 ---| "READONLY" # the program runs under `zklua --readonly`, so a write was not sent, or a session was not resumed
 
 --- All error codes by name: `zk.code.NONODE == "NONODE"`. An unknown name raises an error, so a misspelled code in a
@@ -1197,7 +1186,7 @@ function Channel:close() end
 
 --- Options of `zk.run`.
 ---@class zklua.RunOptions
---- true makes the call fail with COMMANDFAILED unless the exit status is 0. See "Exit status". Default: false.
+--- false makes the call return the result whatever the exit status is. See "Exit status". Default: true.
 ---@field check boolean|nil
 --- bytes to write to the child's standard input, which is then closed. Default: no input.
 ---@field stdin string|nil
@@ -1215,7 +1204,7 @@ function Channel:close() end
 ---@field keep_daemons boolean|nil
 
 --- Runs a child process while other tasks and the sessions' heartbeats continue. Returns when the child has exited and
---- its captured outputs are closed.
+--- its captured outputs are closed. Fails unless the exit status is 0.
 ---
 --- Use it instead of `os.execute` and `io.popen`, which block the heartbeats and, without `max_block`, can cause a lock
 --- to be lost. `zk.run` raises an error in nginx and in a simulation.
@@ -1225,17 +1214,22 @@ function Channel:close() end
 --- print(result.code, result.stdout) --> 0 HELLO
 --- ```
 ---
---- Errors: COMMANDFAILED (only with `check`), TIMEOUT, CANCELLED, LOST, or a system error name such as "ENOENT" if the
+--- Errors: COMMANDFAILED, TIMEOUT, CANCELLED, LOST, or a system error name such as "ENOENT" if the
 --- child cannot be started. "ENOMEM" can also mean that the output did not fit into memory; the child is then stopped.
 ---
 --- #### Exit status
 ---
---- A non-zero exit status is a result, not a failure, unless `check` is set. The message of COMMANDFAILED has the
---- status or signal, and the last 300 bytes of standard error if that is captured. `check` is the only option that may
---- also be written inside `argv`:
+--- If the exit status is not 0, or a signal kills the child, the call fails with COMMANDFAILED, and returns the result
+--- as a fourth value. The message has the status or signal, and the last 300 bytes of standard error if that is
+--- captured.
+---
+--- If the status is an answer, as that of `grep` or `diff`, pass `check = false`. It is the only option that may also
+--- be written inside `argv`.
 ---
 --- ```lua
---- print(zk.run({ "false", check = true })) --> nil COMMANDFAILED: false exited with status 1 (run) COMMANDFAILED
+--- local _, message, _, result = zk.run({ "false" })
+--- print(message, result.code) --> COMMANDFAILED: false exited with status 1 (run) 1
+--- print(assert(zk.run({ "false" }, { check = false })).code) --> 1
 --- ```
 ---
 --- #### Stopping a child
@@ -1344,6 +1338,7 @@ function Channel:close() end
 ---@return zklua.RunResult|nil result  exit status and captured output
 ---@return string|nil message  error message
 ---@return string|nil code  error code
+---@return zklua.RunResult|nil failed  after COMMANDFAILED, the exit status and captured output
 function zk.run(argv, options) end
 
 --- The result of `zk.run`.
@@ -1884,7 +1879,7 @@ function Client:children(path, options) end
 --- client could delete the node and create a new one with the same version. The update then overwrites the new node,
 --- and the client logs a warning.
 ---@param path string  path of the node
----@param fn fun(data: string, stat: zklua.Stat|nil): string|nil  returns the new data, or nil to leave the node as it is
+---@param fn fun(data: string, stat: zklua.Stat|nil): string|nil  returns the new data, or nil to leave the node as it is. A message after nil is raised as an error.
 ---@param options zklua.UpdateOptions|nil  expected version and node creation
 ---@return string|nil data  the node's data after the update
 ---@return zklua.Stat|string|nil stat  the node's stat after the update; on failure, the error message
@@ -2567,8 +2562,8 @@ function Client:unwatch(path, kind, watch) end
 ---@return zklua.Stream|nil closing  fourth result: the same stream, as the closing value of a generic `for`
 function Client:watch(path, options) end
 
---- A stream of watch events, as returned by `c:watch`. It is also an iterator: `for event in stream do ... end`. That
---- loop ends without an error when `stream:next` would fail.
+--- A stream of watch events, as returned by `c:watch`. It is also an iterator: `for event in stream do ... end`. See
+--- "Loops over a stream" in docs/reference/api.md.
 ---@class zklua.Stream
 ---@operator call: zklua.WatchEvent
 local Stream = {}
@@ -4267,7 +4262,7 @@ function Election:appoint(id, options) end
 function Election:changes() end
 
 --- A stream of the changes of an election, a group or a service. It works in a generic `for`, as in
---- `for leader in election:changes() do`. Such a loop ends without a message if `changes:next` fails.
+--- `for leader in election:changes() do`. See "Loops over a stream" in docs/reference/api.md.
 ---@class zklua.Changes
 local Changes = {}
 
@@ -4867,8 +4862,8 @@ function Item:with(...) end
 ---
 --- #### Failed attempts of an item
 ---
---- An attempt fails if `fn` raises an error, or returns nil and a message. For other results, see "What a callback
---- returns" in docs/reference/api.md. Any consumer can receive the requeued item.
+--- An attempt fails if `fn` raises an error or returns a failure, such as `false`, or nil and a message: see "What a
+--- callback returns" in docs/reference/api.md. Any consumer can receive the requeued item.
 ---
 --- A returned message is logged. A raised error is sent to the client's "error" handlers, or else to its `on_error`. If
 --- it has neither, the error is printed, and the zklua executable later exits with status 1, even if another attempt
@@ -4972,8 +4967,7 @@ function Item:with(...) end
 --- NOTEMPTY, the worker keeps the item, and repeats the acknowledgement without calling `fn` again. The worker takes no
 --- items while it keeps 100. If it still keeps one when it stops, it requeues that item.
 ---
---- A worker that stops with such a failed acknowledgement returns its error, except after `queue:close()`, when it
---- returns `true`.
+--- A worker that stops with such a failed acknowledgement returns its error, also after `queue:close()`.
 ---
 --- #### Workers without item leases
 ---
@@ -5569,9 +5563,9 @@ local Once = {}
 ---
 --- #### Failed runs
 ---
---- A run fails if `fn` returns nil and a message, or raises an error, which is raised again. It also fails if a
---- cancellation, a *lapse* or a time limit around `fn` interrupts one of its waits. For other results, see "What a
---- callback returns" in docs/reference/api.md.
+--- A run fails if `fn` raises an error, which is raised again, or returns a failure: see "What a callback returns" in
+--- docs/reference/api.md. The call then returns nil and a message, never `false`. A run also fails if a cancellation,
+--- a *lapse* or a time limit around `fn` interrupts one of its waits.
 ---
 --- A failure counts towards `tries` for `every` seconds from the run's start, or until a run succeeds. Without `every`,
 --- use `force` to run an exhausted job. A run that a lapse has stopped does not count if the session survives.
@@ -5946,8 +5940,9 @@ function Instance:fail() end
 ---
 --- #### Validation
 ---
---- To reject a version, `check` returns nil or false, with a message if it has one, or raises an error. If it returns
---- `true`, subscribers receive the data unchanged. Any other result is the value that they receive instead of the data.
+--- To reject a version, `check` returns nil or false, with a message if it has one, or raises an error. A failure that
+--- `pcall` passes on after its `true` rejects the version too. If `check` otherwise returns `true`, subscribers receive
+--- the data unchanged. Any other result is the value that they receive instead of the data.
 ---
 --- #### When version numbers go back
 ---
@@ -6089,7 +6084,7 @@ function Settings:roll_back(version, options) end
 ---
 --- #### The fallback file
 ---
---- With the option `file`, each delivered version is saved after `fn` returns. The file's mode and owner are preserved,
+--- With the option `file`, each delivered version is saved unless `fn` fails. The file's mode and owner are preserved,
 --- and a symbolic link is followed.
 ---
 --- `each` starts with the file's value, and no `stat`, in these cases:
@@ -6212,11 +6207,12 @@ function Journal:read(number, options) end
 ---
 --- #### When an entry counts as processed
 ---
---- An entry is processed when `fn` returns, even if it returns nil and a message. See "What a callback returns" in
---- docs/reference/api.md.
+--- An entry is processed when `fn` returns without a failure. If `fn` raises an error, or returns a failure such as nil
+--- and a message, `each` raises it, and the next reader of that name gets the entry again. See "What a callback
+--- returns" in docs/reference/api.md.
 ---
---- If `fn` raises an error, `each` raises it too, and the next reader of that name gets the entry again. The entry is
---- also delivered again if a cancellation, a *lapse* or a time limit around `each` interrupts a wait of `fn`.
+--- The entry is also delivered again if a cancellation, a *lapse* or a time limit around `each` interrupts a wait of
+--- `fn`.
 ---
 --- #### Several programs with one reader name
 ---
@@ -6568,9 +6564,9 @@ local Partition = {}
 ---
 --- #### When the function returns or raises an error
 ---
---- * If `fn` returns before its item must move, the member keeps the item. A result such as `nil, message` only logs a
----   warning.
---- * If `fn` raises an error, the member releases all of its items, and `each` raises that error.
+--- * If `fn` raises an error, or returns a failure such as nil and a message, the member releases all of its items, and
+---   `each` raises that error. See "What a callback returns" in docs/reference/api.md.
+--- * If `fn` otherwise returns before its item must move, the member keeps the item.
 --- * An error that is caused by an outage is only logged, as in `election:campaign`. The item is released and assigned
 ---   again.
 ---
@@ -6772,11 +6768,16 @@ function Tasks:result(name, options) end
 ---
 --- A function runs in its own coroutine, and gets a `zklua.TaskInHand`.
 ---
---- * If it returns a string or a number, that is the task's result. If it returns nothing, the result is "".
---- * If it returns `nil, message`, the *attempt* fails, and the message is logged.
---- * If it raises an error, the attempt fails, and the error is sent to `on_error`.
+--- If it raises an error, the *attempt* fails, and the error is sent to `on_error`. If it returns a failure, the attempt
+--- fails, and the message is logged: see "What a callback returns" in docs/reference/api.md. Otherwise its first value
+--- after any leading `true` gives the task's result:
 ---
---- For other results, see "What a callback returns" in docs/reference/api.md.
+--- | Value | Result |
+--- |---|---|
+--- | a string or a number | that text |
+--- | a `zklua.RunResult` | its standard output, without trailing newlines |
+--- | nothing, or the confirmation of a write, a transaction, `os.execute` or `io.write` | "" |
+--- | anything else, such as a table | none: the attempt fails, and says why |
 ---
 --- #### Commands as handlers
 ---
@@ -7283,13 +7284,11 @@ function zk.server(options) end
 ---
 --- The returned function raises an error in these cases:
 ---
---- * `fn` raises an error.
+--- * `fn` raises an error, or returns a failure: see "What a callback returns" in docs/reference/api.md.
 --- * One of the test's *tasks* raises an error before the cleanup, and no task waits for it.
 --- * A function that the test has given to `queue:each` raises an error, and the client has no handler for it.
 --- * `fn` is still waiting after `timeout` seconds. The message has the file and line at which it waits. The limit does
 ---   not interrupt a computation or a blocking call.
----
---- Returning `nil, message` from `fn` does not fail the test, and only logs a warning.
 ---
 --- #### Cleanup and logging
 ---

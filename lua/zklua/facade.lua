@@ -52,9 +52,11 @@ function M.new(runtime)
   end
 
   function zk.run(argv, options)
-    local result, message, code = require("zklua.task.child").run(runtime, argv, options)
+    local result, message, code, failed = require("zklua.task.child").run(runtime, argv, options)
     if result then
       return result
+    elseif failed then
+      return nil, message, code, failed
     end
     return nil, message, code
   end

@@ -35,7 +35,7 @@ local function run(held, path, key)
   local data, message, code = c:get(path)
   if code == "NONODE" then return end -- another worker has finished it
   print(("start %s: %s"):format(key, assert(data, message)))
-  assert(zk.sleep(0.5)) -- the work, such as zk.run({ "./deliver", data, check = true })
+  assert(zk.sleep(0.5)) -- the work, such as assert(zk.run({ "./deliver", data }))
   assert(c:retry(held.delete, held, path, { missing_ok = true })) -- fenced
 end
 

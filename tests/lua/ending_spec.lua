@@ -26,7 +26,7 @@ describe("a process that ends", function()
       .. "assert(c:create('/here', '', { ephemeral = true }))\n"):format(
       package.path, package.cpath, servers)
     local result = assert(zk.run({ LUA, "-" }, {
-      stdin = prelude .. program, stderr = "capture", timeout = 60,
+      stdin = prelude .. program, stderr = "capture", timeout = 60, check = false,
     }))
     assert.equal(0, result.signal, result.stderr)
     return result

@@ -20,7 +20,7 @@ local PRELUDE = [[
   io.stdout:setvbuf("no")
   local zk = require "zklua"
   local function run(options)
-    local result, _, code = zk.run({ "sh", "-c", os.getenv("SCRIPT") }, options)
+    local result, _, code = zk.run({ "sh", "-c", os.getenv("SCRIPT"), check = false }, options)
     print("result " .. (code or result.code))
   end
   local function run_in_loop(options) -- in lua5.4, a SIGINT outside the event loop raises an error
@@ -76,7 +76,7 @@ local function wait_until_gone(pids)
 end
 
 local function sh(script, options)
-  return assert(zk.run({ "sh", "-c", script }, options))
+  return assert(zk.run({ "sh", "-c", script, check = false }, options))
 end
 
 ---@type { server: table, dir: string, started: table[] }

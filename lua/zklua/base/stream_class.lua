@@ -6,13 +6,16 @@ local returned = require "zklua.base.callback_results"
 
 local unpack = require("zklua.base.compat").unpack
 
+-- The codes at which a `for` loop ends without an error: the stream or its client has ended, or the task must stop.
+local ENDS = { CLOSED = true, SESSIONEXPIRED = true, CANCELLED = true, TIMEOUT = true, LOST = true }
+
 local function each(stream, fn)
   while true do
     local value, message, code = stream:next()
     if value == nil then
       return nil, message, code
     end
-    local results = { returned.warn(stream, "each", fn, stream, fn(value)) }
+    local results = { returned.of_each(stream, fn(value)) }
     if results[1] ~= nil then
       return unpack(results)
     end
@@ -26,7 +29,11 @@ return function()
 
   -- A generic for passes a state and a control value.
   function Class.__call(self)
-    return (self:next())
+    local value, message, code = self:next()
+    if code and not ENDS[code] then
+      error(message, 2)
+    end
+    return value
   end
 
   function Class.__close(self)

@@ -113,7 +113,7 @@ function Live:each(fn)
   value.refresh()
   while true do
     local seen = value.revision
-    local results = { returned.warn(self, "each", fn, self, fn(hand_out(value))) }
+    local results = { returned.of_each(self, fn(hand_out(value))) }
     if results[1] ~= nil then
       return unpack(results)
     end

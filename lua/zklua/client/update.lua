@@ -146,7 +146,7 @@ local function apply(self, fn, data, stat)
   runtime.scheduler.daemon(function()
     has_waited = true
   end)
-  local changed = callback_results.warn(self, "update", fn, self._path, fn(data, stat))
+  local changed = callback_results.raise_failure(fn(data, stat))
   return changed, has_waited or runtime:now() - began > STALE
 end
 

@@ -1,6 +1,9 @@
 --- One attempt at a job: an item of `queue:each`, a run of `once`, or a task of `tasks:work`.
+local callback_results = require "zklua.base.callback_results"
 local pack = require "zklua.base.pack"
 local running = require "zklua.contender.held.running"
+
+local unpack = require("zklua.base.compat").unpack
 
 local function in_time(seconds, ok, ...)
   if not ok then
@@ -9,7 +12,8 @@ local function in_time(seconds, ok, ...)
   return ...
 end
 
---- Calls `fn(held)`. The attempt fails if that raises an error, returns nil and a message, or exceeds `seconds`.
+--- Calls `fn(held)`. The attempt fails if that raises an error, returns a failure, or exceeds `seconds`. The results
+--- after a returned failure begin with nil.
 ---@param held zklua.Held
 ---@param fn fun(held: zklua.Held): ...
 ---@param seconds number|nil
@@ -24,5 +28,6 @@ return function(held, fn, seconds, lease)
   if not results[1] then
     return results, tostring(first), task.trace_of == first and task.trace or nil
   end
-  return results, first == nil and results[3] ~= nil and tostring(results[3]) or nil
+  local failure, code = callback_results.failure(unpack(results, 2, results.n))
+  return failure and first ~= nil and pack(true, nil, failure, code) or results, failure and tostring(failure)
 end

@@ -34,7 +34,6 @@ local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 local records = require "zklua.recipes.once.records"
 local retry = require "zklua.contender.retry"
-local returned = require "zklua.base.callback_results"
 local running = require "zklua.contender.held.running"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
@@ -274,7 +273,6 @@ local function run_if_due(self, held, call, fn)
     end
     return nil, why, reason
   end
-  returned.warn(self, "once", fn, self._path, unpack(results, 2, results.n))
   local noted
   noted, why, reason = note(self, held, record, "ok")
   if not noted and task:interrupted() then

@@ -103,10 +103,10 @@ function Partition:each(fn, options)
   options = check.options(options, { grace = "any" })
   return self._shares:run(function(item, held)
     local has_returned = outage.call(held, function()
-      local function report(...)
-        return held.lost:is_set() or returned.warn(self._client, "shard", fn, item, ...)
+      local function judge(...) -- a function that was asked to stop has not failed
+        return held.lost:is_set() or self._client.runtime:current():cut_short() or returned.raise_failure(...)
       end
-      report(fn(item, held))
+      judge(fn(item, held))
     end, "the item is released and assigned again")
     held:sleep(has_returned and math.huge or outage.PAUSE) -- it is ours until it goes
   end, graces.of_function(self._client, options.grace, self._grace))

@@ -54,11 +54,11 @@ function Settings:_judge(data)
     return data
   end
   local ok, value, why, detail = pcall(self._check, data)
-  if ok and value then
-    returned.warn(self, "check", self._check, self._path, value, why, detail)
+  local failure = value == true and returned.failure(value, why, detail) -- passed on by pcall or zk.timeout
+  if ok and value and not failure then
     return value == true and data or value
   end
-  return nil, tostring(not ok and value or why or "rejected by the check function")
+  return nil, tostring(not ok and value or failure or why or "rejected by the check function")
 end
 
 -- The history ----------------------------------------------------------------

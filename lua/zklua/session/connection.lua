@@ -9,7 +9,6 @@ local features = require "zklua.session.old_servers.features"
 local handlers = require "zklua.base.handlers"
 local jitter = require "zklua.base.jitter"
 local request_max = require "zklua.session.request_max"
-local returned = require "zklua.base.callback_results"
 local sessions = require "zklua.session.session"
 local log = require "zklua.base.log"
 local messages = require "zklua.session.messages"
@@ -328,12 +327,11 @@ end
 -- An error in a handler is the client's error news, else the runtime's.
 ---@return boolean|nil ok
 function Connection:run_handler(event, fn, ...)
-  local ok, failure, why, code = xpcall(fn, function(message)
+  local ok, failure = xpcall(fn, function(message)
     local text = self.runtime.explain and self.runtime.explain(message)
     return { message, debug.traceback(text or tostring(message), 2) }
   end, ...)
   if ok then
-    returned.warn(self.session, "callback", fn, "a handler of c:on", failure, why, code)
     return true
   end
   self:report(failure[1], failure[2], event == "error")
@@ -376,9 +374,6 @@ local function set_state(self, state, reason, detail)
   end
   for fn in self.observers:each() do
     fn(state)
-  end
-  if state == "closed" then
-    returned.flush(self.runtime)
   end
   if self.waiting then
     self.waiting.wake:set()

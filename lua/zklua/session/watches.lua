@@ -7,7 +7,6 @@ local compat = require "zklua.base.compat"
 local emulated_watch = require "zklua.session.old_servers.emulated_watch"
 local readable = require "zklua.base.readable"
 local paths = require "zklua.base.path"
-local returned = require "zklua.base.callback_results"
 local sequential_watch = require "zklua.session.old_servers.sequential_watch"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -125,10 +124,8 @@ local function call(self, watcher, event)
   elseif type(target) == "function" then
     local copy = { type = event.type, zxid = event.zxid, code = event.code }
     copy.path = relative(event.path, watcher.prefix)
-    local task = self.runtime:spawn(function(given)
-      returned.warn(self, "watch", target, "a watch function", target(given))
-    end, readable.event(copy))
-    task.fn, task.connection = target, self.connection -- `fn` names the task; see messages.lua for the other
+    local task = self.runtime:spawn(target, readable.event(copy))
+    task.connection = self.connection -- see messages.lua
   else
     target:set()
   end

@@ -22,7 +22,7 @@ local wrong = require "zklua.base.wrong"
 local M = {}
 
 local OUTPUT_MAX = 64 * 1024 * 1024 -- bytes kept of each output; more is read and dropped
-local QUOTED_MAX = 300 -- bytes of stderr in the message of `check`
+local QUOTED_MAX = 300 -- bytes of stderr in the message of COMMANDFAILED
 local KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL, unless the grace gives more
 local STEP_DOWN_SHARE = 1 / 6 -- of the grace; it is left for the code after zk.run
 local BURST_MAX = 0.005 -- seconds of starting children, after which the loop must poll
@@ -37,7 +37,7 @@ local OPTIONS = {
 local function find_check(argv, options)
   local inside = rawget(argv, "check")
   if inside == nil then
-    return options.check
+    return options.check ~= false
   end
   check.value(inside, "boolean", "check")
   if options.check == not inside then
@@ -232,12 +232,12 @@ local function run(runtime, argv, options, shares_grace)
     result.code = 128 + result.signal
   end
   if is_checked and result.code ~= 0 then
-    return nil, describe_failure(argv[1], result), "COMMANDFAILED"
+    return nil, describe_failure(argv[1], result), "COMMANDFAILED", readable.record(result)
   end
   return readable.record(result)
 end
 
---- { code, signal, stdout, stderr }; or nil, message, CODE. See library/zklua.lua.
+--- { code, signal, stdout, stderr }; or nil, message, CODE, and that table after COMMANDFAILED. See library/zklua.lua.
 function M.run(runtime, argv, options)
   return run(runtime, argv, options, true)
 end

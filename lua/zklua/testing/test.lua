@@ -123,7 +123,10 @@ function M.new(runtime, fn, given)
       error(("the test did not finish within %g s%s"):format(timeout,
         place and "; it is waiting at " .. place or ""), 2)
     elseif result then
-      returned.warn(runtime, "callback", fn, "a test", select(2, task:wait()))
+      local failure = returned.failure(task:wait())
+      if failure then
+        error("the test returned a failure: " .. tostring(failure), 2)
+      end
     end
   end
 end

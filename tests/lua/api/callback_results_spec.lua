@@ -1,393 +1,301 @@
--- What the library makes of a callback's results, and its warnings about those that pass for success.
+-- The rule that tells a failure from a success in what a callback returns, in each call that applies it.
 local facades = require("zklua.facade")
 local runtimes = require("zklua.runtime")
 
-local unpack = table.unpack or unpack
-
--- Runs `body(c, zk, warnings)` in a runtime of its own, and returns the client's warnings about results.
-local function warnings_of(body)
+-- Runs `body(c, zk)` in a runtime of its own. Returns the client's warnings, as one text.
+local function run(body)
   local warnings = {}
-  local function log(_, line)
-    warnings[#warnings + 1] = (line:find(": the function returned ") or line:find(" were suppressed")) and line or nil
+  local function log(level, line)
+    warnings[#warnings + 1] = level == "warning" and line or nil
   end
   local zk = facades.new(runtimes.new({ on_error = function() end }))
   assert(zk.timeout(60, function()
     local c = assert(zk.connect("memory:", { log = log }))
-    body(c, zk, warnings)
+    body(c, zk)
     c:close()
     zk.pause()
   end))
-  return warnings
+  return table.concat(warnings, "\n")
 end
 
--- Where the message "down" has arrived, given the results of pcall.
-local function arrival(ok, first, second, third)
-  if not ok then
-    assert.matches("down", first)
-    return "raised"
-  end
-  return not first and second == "down" and "returned" or first == true and third == "down" and "returned after `true`"
-    or "ignored"
+-- Returns the result of a task whose handler is `fn`, or nil and the reason of its failure.
+local function task_result(c, zk, fn)
+  local tasks = c:tasks("/t")
+  local worker = zk.spawn(tasks.work, tasks, { settle = 0, tries = 1, handlers = { k = fn } })
+  local result, message = tasks:result(assert(tasks:submit("k", "")), 30)
+  tasks:close()
+  worker:wait()
+  return result, message
 end
 
--- Calls `each(handler)`, whose handler is `fn` for the first value. If that does not end it, the second value does.
-local function first_of(zk, fn, each, add)
-  local has_run = zk.flag()
-  zk.spawn(function()
-    has_run:wait()
-    add()
-  end)
-  return arrival(pcall(each, function()
-    if has_run:is_set() then
-      return "end"
-    end
-    has_run:set()
-    return fn()
-  end))
+local function raised(...)
+  local ok, message = pcall(...)
+  return not ok and tostring(message) or nil
 end
 
-local function stream(open)
-  return function(c, zk, fn)
-    assert(c:create("/s"))
-    local source = assert(open(c))
-    assert(c:set("/s", "1"))
-    return first_of(zk, fn, function(handler) return source:each(handler) end, function() c:set("/s", "2") end)
-  end
-end
-
--- Each gives `fn` to one call of the library, and says what became of it.
-local CALLS = {
+-- Each gives `fn` to one call, and returns the reason if that has counted it as failed.
+local JOBS = {
   ["queue:each"] = function(c, _, fn)
     local queue = c:queue("/q")
     assert(queue:put("x"))
     assert(queue:each(fn, { tries = 1, wait = 0 }))
     assert.equal(0, queue:size())
-    return queue:failed()[1] and "fails" or "succeeds"
+    return (queue:failed()[1] or {}).reason
   end,
   ["once:run"] = function(c, _, fn)
-    local job = c:once("/job")
-    local how = arrival(pcall(job.run, job, fn))
-    return (job:runs()[1].state == "ok" and "succeeds, " or "fails, ") .. how
+    local job = c:once("/job", { timeout = 30 })
+    local done, message = job:run(fn)
+    local record = job:runs()[1]
+    assert.equal(record.state == "ok" or nil, done)
+    assert.is_true(done or message ~= nil)
+    return record.reason
   end,
-  ["tasks:work"] = function(c, zk, fn)
-    local tasks = c:tasks("/t")
-    local worker = zk.spawn(tasks.work, tasks, { settle = 0, tries = 1, handlers = { k = fn } })
-    local result = tasks:result(assert(tasks:submit("k", "")), 30)
-    tasks:close()
-    worker:wait()
-    return result and "succeeds" or "fails", result
-  end,
-  ["journal:each"] = function(c, zk, fn)
-    local journal = c:journal("/j")
-    assert(journal:append("x"))
-    local how = first_of(zk, fn, function(handler) return journal:each("r", handler) end,
-      function() journal:append("y") end)
-    return (journal:readers().r >= 0 and "succeeds, " or "fails, ") .. how
-  end,
-  ["c:settings"] = function(c, _, fn)
-    return c:settings("/s", { check = fn }):publish("x") and "succeeds" or "fails"
-  end,
-  ["c:share"] = function(c, _, fn)
-    local ok, first, second = pcall(c.share, c, "/r", fn)
-    assert.is_false((c:exists("/r")))
-    return "fails, " .. (ok and arrival(ok, first, second) or "raised")
-  end,
-  ["c:update"] = function(c, _, fn)
-    assert(c:create("/u", "old"))
-    local ok, data = pcall(c.update, c, "/u", fn)
-    assert.equal("old", (c:get("/u")))
-    return ok and data == "old" and "ignored" or not ok and "raised"
-  end,
-  ["stream:each"] = stream(function(c) return c:watch("/s") end),
-  ["live:each"] = stream(function(c) return c:live("/s") end),
-  ["settings:each"] = stream(function(c) return c:settings("/s") end),
-  ["changes:each"] = stream(function(c) return assert(c:cache("/s")):changes() end),
-  ["live:wait"] = function(c, _, fn)
-    local live = assert(c:live("/s"))
-    return arrival(pcall(live.wait, live, fn, 0))
-  end,
-  ["lock:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):with(fn) end)) end,
-  ["held:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):acquire():with(fn) end)) end,
-  ["c:retry"] = function(c, _, fn) return arrival(pcall(c.retry, c, fn)) end,
-  ["c:wait_until"] = function(c, _, fn) return arrival(pcall(c.wait_until, c, 0, fn)) end,
-  ["partition:each"] = function(c, zk, fn)
-    local partition = c:partition("/p", { "a" }, { settle = 0 })
-    return arrival(pcall(partition.each, partition, function()
-      zk.spawn(partition.close, partition)
-      return fn()
-    end))
-  end,
-  ["election:campaign"] = function(c, _, fn)
-    return arrival(pcall(function() return c:election("/e"):campaign(fn) end))
-  end,
-  ["zk.timeout"] = function(_, zk, fn) return arrival(pcall(zk.timeout, 30, fn)) end,
-  ["zk.shield"] = function(_, zk, fn) return arrival(pcall(zk.shield, fn)) end,
-  ["zk.group"] = function(_, zk, fn) return arrival(pcall(zk.group, fn)) end,
-  ["zk.spawn"] = function(_, zk, fn) return arrival(pcall(function() return zk.spawn(fn):wait() end)) end,
-  ["c:on"] = function(c, zk, fn)
-    local failure
-    c:on("error", function(message) failure = message end)
-    c:on("state", fn)
-    c:close()
-    zk.pause()
-    zk.pause()
-    return failure and "sent to `on_error`" or "ignored"
-  end,
-  watch = function(c, zk, fn)
-    local failure
-    zk.runtime.on_error = function(message) failure = message end
-    c:exists("/w", { watch = fn })
-    assert(c:create("/w"))
-    assert(c:sync("/"))
-    zk.pause()
-    return failure and "sent to `on_error`" or "ignored"
-  end,
+  ["tasks:work"] = function(c, zk, fn) return select(2, task_result(c, zk, fn)) end,
+  ["zk.test"] = function(_, zk, fn) return raised(zk.test(fn)) end,
 }
 
--- The warnings when the function of `call` returns `results(c, zk)`; and what CALLS says.
-local function try(call, results)
-  local outcome
-  local warnings = warnings_of(function(c, zk)
-    outcome = { CALLS[call](c, zk, function() return results(c, zk) end) }
-  end)
-  return warnings, unpack(outcome)
-end
+local RAISERS = {
+  ["journal:each"] = function(c, zk, fn)
+    local journal = c:journal("/j")
+    assert(journal:append("x") and journal:append("y"))
+    local failure = raised(journal.each, journal, "r", function(entry)
+      if entry.data == "y" then
+        return true
+      end
+      return fn()
+    end)
+    assert.equal(failure ~= nil, assert(journal:readers()).r == -1)
+    zk.pause()
+    return failure
+  end,
+  ["partition:each"] = function(c, zk, fn)
+    local partition, has_run = c:partition("/p", { "a" }, { settle = 0 }), zk.flag()
+    local function done(...)
+      has_run:set()
+      return ...
+    end
+    zk.spawn(function()
+      assert(has_run:wait() and c:sync("/"))
+      partition:close()
+    end)
+    local failure = raised(partition.each, partition, function() return done(fn()) end)
+    assert.same({}, partition:mine())
+    return failure
+  end,
+}
 
 local function down()
   return nil, "down"
 end
 
+-- What a function returns, and a part of the reason.
 local FAILURES = {
-  ['false, "down"'] = function() return pcall(error, "down") end,
-  ['false, "in a table"'] = function() return pcall(error, { message = "in a table" }) end,
-  ['false, "a table"'] = function() return pcall(error, {}) end,
-  ['false, "42"'] = function() return pcall(error, 42, 0) end,
-  ['false, "?"'] = function() return false, setmetatable({}, { __tostring = error }) end,
-  ['false, "BUSY: '] = function(c, zk)
+  { "nil and a message", down, "down" },
+  { "pcall of an error", function() return pcall(error, "down") end, "down" },
+  { "pcall of a failed request", function(c) return pcall(function() assert(c:get("/missing")) end) end, "NONODE" },
+  { "a failed request", function(c) return c:get("/missing") end, "NONODE" },
+  { "a busy lock", function(c, zk)
     assert(assert(zk.connect("memory:")):lock("/busy"):acquire())
     return c:lock("/busy"):try()
-  end,
-  ['true, nil, "down"'] = function(_, zk) return zk.timeout(30, down) end,
-  ['true, nil, "exit", 3'] = function() return true, nil, "exit", 3 end,
-  ['true, true, nil, "down"'] = function(c) return pcall(c:lock("/l").with, c:lock("/l"), down) end,
-  ['true, false, "down"'] = function(_, zk) return zk.timeout(30, pcall, error, "down") end,
-  ["the exit status 1 of a command"] = function(_, zk) return zk.run({ "false" }) end,
+  end, "BUSY" },
+  { "zk.timeout", function(_, zk) return zk.timeout(30, down) end, "down" },
+  { "pcall inside zk.timeout", function(_, zk) return zk.timeout(30, pcall, error, "down") end, "down" },
+  { "lock:with inside pcall", function(c) return pcall(c:lock("/l").with, c:lock("/l"), down) end, "down" },
+  { "os.execute", function() return nil, "exit", 3 end, "a command exited with status 3" },
+  { "os.execute inside pcall", function() return true, nil, "signal", 9 end, "a command was killed by signal 9" },
+  { "zk.run", function(_, zk) return zk.run({ "false" }) end, "COMMANDFAILED" },
+  { "an unchecked zk.run", function(_, zk) return zk.run({ "false", check = false }) end, "exited with status 1" },
 }
 
-local HEALTHY = {
-  nothing = function() end,
-  ["true"] = function() return true end,
-  ["false"] = function() return false end,
-  ["c:exists of a missing node"] = function(c) return c:exists("/missing") end,
-  ["a value and a stat"] = function(c) return c:get("/") end,
-  ["a write"] = function(c) return c:set("/x", "1", { create = true }) end,
-  ["a transaction"] = function(c) return c:transaction():create("/x"):commit() end,
-  ["a job that has already run"] = function(c)
+local ONLY_FALSE = {
+  { "false", function() return false end },
+  { "false inside zk.timeout", function(_, zk) return zk.timeout(30, function() return false end) end },
+}
+
+local SUCCESSES = {
+  { "nothing", function() end },
+  { "true", function() return true end },
+  { "pcall", function() return pcall(function() end) end },
+  { "c:exists of a missing node", function(c) return c:exists("/missing") end },
+  { "held:sleep of a released lock", function(c)
+    local held = assert(c:lock("/l"):acquire())
+    assert(held:release())
+    return held:sleep(1)
+  end },
+  { "a job that has already run", function(c, zk)
     assert(c:once("/inner", function() end))
-    return c:once("/inner", function() end)
-  end,
-  ["a function under a lock"] = function(c) return c:lock("/l"):with(function() end) end,
-  ["os.execute"] = function() return true, "exit", 0 end,
-  ["io.write"] = function() return io.stdout:write("") end,
-  ["a silent command"] = function(_, zk) return zk.run({ "true" }) end,
+    return zk.timeout(30, c.once, c, "/inner", function() end)
+  end },
+  { "a value and a stat", function(c) return c:get("/") end },
+  { "a write", function(c) return c:set("/x", "1", { create = true }) end },
+  { "a transaction", function(c) return c:transaction():create("/x"):commit() end },
+  { "os.execute", function() return true, "exit", 0 end },
+  { "io.write", function() return io.stdout:write("") end },
+  { "a write to a dictionary of nginx", function() return true, nil, false end },
+  { "zk.run", function(_, zk) return zk.run({ "true" }) end },
 }
 
-describe("the manual's table", function()
-  local file = assert(io.open("docs/reference/api.md"))
-  local section = file:read("*a"):match("## What a callback returns\n(.*)")
-  file:close()
-  local COLUMNS = { down, function() return false, "down" end, function() error("down") end }
-  local listed = {}
-
-  for names, cells in section:gmatch("\n| ([^|]*`[^|]*) (|[^\n]*)") do
-    for call in names:gsub("`check` of", ""):gmatch("`(.-)`") do
-      listed[call] = CALLS[call]
-      it("is true for " .. call, function()
-        local next_cell = cells:gmatch("| ([^|;]*[^|; ])")
-        for _, results in ipairs(COLUMNS) do
-          local warnings, outcome = try(call, results)
-          assert.equal(next_cell(), outcome .. (" †"):rep(#warnings))
-        end
-      end)
-    end
+-- Checks that `call` counts each of `cases` as a failure whose reason has the case's text or `default`; with neither,
+-- as a success.
+local function check(call, cases, default)
+  for _, case in ipairs(cases) do
+    run(function(c, zk)
+      local reason, expected = call(c, zk, function() return case[2](c, zk) end), case[3] or default
+      assert(expected and (reason or ""):find(expected, 1, true) or reason == expected,
+        ("%s: %s"):format(case[1], tostring(reason)))
+    end)
   end
+end
 
-  it("lists every call", function()
-    assert.same(CALLS, listed)
+for name, call in pairs(JOBS) do
+  describe("a job of " .. name, function()
+    it("fails if it returns a failure", function()
+      check(call, FAILURES)
+      check(call, ONLY_FALSE, "the function returned false")
+    end)
+
+    it("succeeds if it returns an answer or a confirmation", function()
+      check(call, SUCCESSES)
+    end)
+  end)
+end
+
+for name, call in pairs(RAISERS) do
+  describe(name, function()
+    it("raises a returned failure", function()
+      check(call, FAILURES)
+    end)
+
+    it("takes other results for success", function()
+      check(call, SUCCESSES)
+      check(call, ONLY_FALSE)
+    end)
+  end)
+end
+
+describe("c:update", function()
+  it("raises a returned failure, and writes nothing", function()
+    check(function(c, _, fn)
+      assert(c:create("/u", "old"))
+      local failure = raised(c.update, c, "/u", fn)
+      assert.equal("old", (c:get("/u")))
+      return failure
+    end, FAILURES)
   end)
 
-  it("is true for a job that returns the results of zk.timeout", function()
-    for _, call in ipairs({ "queue:each", "once:run", "tasks:work" }) do
-      local function outcome(fn)
-        return (select(2, try(call, function(_, zk) return zk.timeout(0.01, fn, zk) end)):match("%a+"))
-      end
-      assert.equal("fails", outcome(function(zk) zk.sleep(30) end), call)
-      assert.equal("fails", outcome(function() error("down") end), call)
-      assert.equal("succeeds", outcome(down), call)
-    end
-  end)
-
-  it("is true for a transient code", function()
-    for _, call in ipairs({ "retry", "wait_until" }) do
-      warnings_of(function(c)
-        local count = 0
-        assert.equal("done", (c[call](c, function()
-          count = count + 1
-          return count > 1 and "done" or nil, "down", "CONNECTIONLOSS"
-        end)))
-      end)
-    end
+  it("leaves the node as it is after a lone nil", function()
+    run(function(c)
+      assert(c:create("/u", "old"))
+      assert.equal("old", (c:update("/u", function() return nil end)))
+    end)
   end)
 end)
 
-describe("a failure that passes for success", function()
-  for call, job in pairs({ ["queue:each"] = "item /q/", ["once:run"] = "the run of /job", ["tasks:work"] = "task k-",
-    ["journal:each"] = "entry 0 of reader /j-readers/r" }) do
-    it("is reported by " .. call .. ", which still succeeds", function()
-      for text, results in pairs(FAILURES) do
-        local warnings, outcome = try(call, results)
-        assert.matches("^succeeds", outcome)
-        assert.equal(1, #warnings, text)
-        assert.matches("callback_results_spec%.lua:%d+: the function returned ", warnings[1])
-        assert.matches("returned " .. text, warnings[1], 1, true)
-        assert.matches(", but " .. job, warnings[1], 1, true)
-        assert.matches("; if that is intended, return %a+; otherwise ", warnings[1])
-      end
+describe("a returned failure", function()
+  it("keeps an error object and its code for the caller of once:run", function()
+    run(function(c, zk)
+      local failure = {}
+      assert.equal(failure, select(2, c:once("/a", function() return pcall(error, failure) end)))
+      assert.equal("NONODE", select(3, c:once("/b", function() return zk.timeout(30, c.get, c, "/missing") end)))
     end)
+  end)
 
-    it("is not seen by " .. call .. " in ordinary results #heavy", function()
-      for name, results in pairs(HEALTHY) do
-        assert.same({}, (try(call, results)), name)
-      end
+  it("does not end a member of a partition whose item has moved", function()
+    run(function(c, zk)
+      local partition = c:partition("/p", { "a" }, { settle = 0 })
+      assert.is_true((partition:each(function()
+        partition:close()
+        zk.sleep(60)
+        return nil, "stopped"
+      end)))
     end)
-  end
+  end)
 
-  it("ends with the one fix that applies", function()
-    local command, nested = FAILURES["the exit status 1 of a command"], FAILURES['true, nil, "down"']
-    for _, case in ipairs({
-      { "queue:each", command, "return nothing; otherwise pass check = true to zk.run$" },
-      { "journal:each", command, "return true; otherwise pass check = true to zk.run, and wrap the call in assert$" },
-      { "queue:each", nested, "their function's results: use assert in that function, and around the call$" },
-      { "c:settings", nested, "version of settings /s is accepted; if that is intended, return true; " },
-      { "queue:each", FAILURES['false, "down"'], "return nothing; otherwise use assert to raise the error$" },
-      { "stream:each", down, "but each keeps reading the stream of /s; if that is intended, return nothing; " },
-      { "live:each", down, "but each keeps reading the live value /s; if " },
+  it("does not pause a worker whose function has dead-lettered the item itself", function()
+    run(function(c)
+      local queue = c:queue("/q")
+      assert(queue:put_all({ "a", "b" }))
+      assert(queue:each(function(item) return not item:fail("invalid") end, { pause = 3600, wait = 0 }))
+      assert.equal(2, #queue:failed())
+    end)
+  end)
+
+  it("rejects a version of settings, also after the true of pcall", function()
+    run(function(c)
+      local function publish(fn)
+        return c:settings("/s", { check = function() return pcall(fn) end }):publish("x")
+      end
+      assert.matches("down", select(2, publish(down)))
+      assert.is_nil((publish(function() return false end)))
+      assert(publish(function() return {} end))
+    end)
+  end)
+end)
+
+describe("the result of a task", function()
+  it("is the first value after any true, as text", function()
+    for expected, fn in pairs({
+      ["1"] = function() return 1, {} end,
+      ["2"] = function() return pcall(tostring, 2) end,
+      ["3"] = function(zk) return zk.timeout(30, zk.run, { "echo", "3" }) end,
+      [""] = function() return true, "exit", 0 end,
     }) do
-      assert.matches(case[3], try(case[1], case[2])[1])
+      run(function(c, zk)
+        assert.equal(expected, (task_result(c, zk, function() return fn(zk) end)))
+      end)
     end
   end)
 
-  it("is not reported when a watch function finds its node deleted", function()
-    assert.same({}, (try("watch", function(c) return c:get("/missing") end)))
+  it("fails the attempt if it cannot be stored", function()
+    check(JOBS["tasks:work"], {
+      { "a table", function() return { sum = 3 } end },
+      { "a table that looks like a result of the library", function() return { { op = "set" }, czxid = 1 } end },
+      { "a table after true", function() return pcall(function() return {} end) end },
+      { "the results of reads", function(c) return c:read_many({ { "get", "/" } }) end },
+      { "a function", function() return print end, "its result is a function" },
+    }, "its result is a table, which cannot be stored; return a string")
   end)
+end)
 
-  it("is reported by zk.test", function()
-    local lines = {}
-    facades.new(runtimes.new({ log = function(_, line) lines[#lines + 1] = line end })).test(down)()
-    assert.matches('returned nil, "down", but the results of a test are ignored', lines[1])
-  end)
-
-  it("is not reported when the function has dealt with its item", function()
-    assert.same({}, warnings_of(function(c)
-      CALLS["queue:each"](c, nil, function(item)
-        assert(item:fail("down"))
-        return false, "down"
+describe("each", function()
+  for name, open in pairs({
+    ["a watch"] = function(c) return c:watch("/s") end,
+    ["a live value"] = function(c) return c:live("/s") end,
+    settings = function(c) return c:settings("/s") end,
+    ["the changes of a cache"] = function(c) return c:cache("/s"):changes() end,
+  }) do
+    it("of " .. name .. " logs a failure once, as text, and continues", function()
+      local warnings = run(function(c)
+        assert(c:create("/s"))
+        local source, calls = assert(open(c)), 0
+        assert(c:set("/s", "1"))
+        assert.equal("end", (source:each(function()
+          calls = calls + 1
+          assert(c:set("/s", "2"))
+          return calls > 1 and "end" or nil, "down\n\27[2J"
+        end)))
       end)
-    end))
-  end)
+      assert.matches("^the function of each has failed %([^\n]*/s[^\n]*%): down\\x0A\\x1B%[2J$", warnings)
+    end)
+  end
 
-  it("is not reported when the function was asked to stop", function()
-    assert.same({}, warnings_of(function(c, zk)
+  it("logs nothing when its function was asked to stop", function()
+    assert.equal("", run(function(c, zk)
       local live = assert(c:live("/s"))
       assert.equal("TIMEOUT", select(3, zk.timeout(0.01, live.each, live, function() return zk.sleep(60) end)))
     end))
   end)
 
-  it("is shown as text of a limited length", function()
-    local line = try("queue:each", function() return false, "a\n\27[2J\255%s" .. ("x"):rep(10000) end)[1]
-    assert.matches([["a\x0A\x1B[2J\xFF%sxx]], line, 1, true)
-    assert.is_true(#line < 600)
-  end)
-end)
-
-describe("the result of a task", function()
-  it("is reported when it is dropped", function()
-    for text, results in pairs({
-      ["a table"] = function() return { sum = 3 } end,
-      ["true, a string"] = function() return pcall(tostring, 3) end,
-      ["true, a table"] = function(_, zk) return zk.timeout(30, zk.run, { "echo", "3" }) end,
-    }) do
-      local warnings, _, result = try("tasks:work", results)
-      assert.equal("", result)
-      assert.matches("returned " .. text .. ', but task k%-%d+ has the result "";.* return a string', warnings[1])
-    end
-  end)
-
-  it("is a string or a number", function()
-    assert.same({ {}, "succeeds", "3" }, { try("tasks:work", function() return 3, {} end) })
-  end)
-end)
-
-describe("the warnings about results", function()
-  local function update(c, line)
-    assert(c:update("/", assert(load(("\n"):rep(line) .. "return function() return nil, 'down' end", "=job"))()))
-  end
-
-  it("are logged once for a function, and the others are counted until the client closes", function()
-    local warnings = warnings_of(function(c)
-      for _ = 1, 50 do update(c, 0) end
-    end)
-    local line = 'job:1: the function returned nil, "down", but c:update succeeds and leaves / unchanged; if that is '
-      .. "intended, return nothing; otherwise use assert to raise the error"
-    local count = "warnings about what a callback returned were suppressed: 49, the last for job:1"
-    assert.same({ line, count }, warnings)
-  end)
-
-  it("are not formatted when they are only counted", function()
-    local count = 0
-    local message = setmetatable({}, { __tostring = function() count = count + 1 return "down" end })
-    warnings_of(function(c)
-      for _ = 1, 5 do assert(c:update("/", function() return nil, message end)) end
-    end)
-    assert.equal(1, count)
-  end)
-
-  it("have one limit for all clients, and keep no closed client in memory", function()
-    warnings_of(function(_, zk)
-      local lines, connections = 0, setmetatable({}, { __mode = "k" })
-      local function log(level) lines = lines + (level == "warning" and 1 or 0) end
-      for _ = 1, 20 do
-        zk.spawn(function()
-          local c = assert(zk.connect("memory:", { log = log }))
-          connections[c.connection] = true
-          update(c, 0)
-          c:close()
-        end):wait()
+  it("of settings does not save a version for which its function has failed", function()
+    local name = os.tmpname()
+    finally(function() os.remove(name) end)
+    run(function(c)
+      local settings = c:settings("/s", { file = name })
+      for _, version in ipairs({ "good", "bad" }) do
+        assert(settings:publish(version))
+        settings:each(function(value) return pcall(assert, value == "good", "down") end)
       end
-      zk.pause()
-      assert.equal(2, lines)
-      repeat
-        assert(zk.sleep(0.01))
-        collectgarbage()
-      until not next(connections)
     end)
-  end)
-
-  it("are limited to ten a minute, after which the count is logged", function()
-    warnings_of(function(c, zk, warnings)
-      local minute, sleep = zk.flag(), zk.runtime.sleep
-      function zk.runtime.sleep(runtime, seconds)
-        return seconds == 60 and minute:wait() or sleep(runtime, seconds)
-      end
-      for line = 1, 25 do update(c, line) end
-      zk.pause()
-      assert.equal(10, #warnings)
-      minute:set()
-      assert(c:sync("/"))
-      update(c, 1)
-      zk.pause()
-      assert.matches(" were suppressed: 15, ", warnings[11])
-      assert.matches("^job:2: ", warnings[12])
-    end)
+    assert.equal("good", require("zklua.base.file").read(name))
   end)
 end)

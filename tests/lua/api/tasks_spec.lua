@@ -90,7 +90,8 @@ describe("a program", function()
       assert(c:sync())
       os.remove(mark)
     end)
-    local result = assert(zk.run({ "sh", "-c", 'while [ -e "$0" ]; do sleep 0.01; done; echo done; exit 3', mark }))
+    local result = assert(zk.run({ "sh", "-c", 'while [ -e "$0" ]; do sleep 0.01; done; echo done; exit 3', mark },
+      { check = false }))
     assert.equal("done\n", result.stdout)
     assert.equal(3, result.code)
     assert(c:close())
@@ -99,7 +100,7 @@ describe("a program", function()
   program("reports 128 plus the signal that killed a child", function(_, zk)
     local cases = { ["kill -9 $$"] = { 137, 9 }, ["kill $$"] = { 143, 15 }, ["exit 137"] = { 137, 0 } }
     for script, expected in pairs(cases) do
-      local result = assert(zk.run({ "sh", "-c", script }))
+      local result = select(4, zk.run({ "sh", "-c", script }))
       assert.same(expected, { result.code, result.signal })
     end
   end)

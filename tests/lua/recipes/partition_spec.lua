@@ -140,15 +140,15 @@ describe("a partition", function()
     assert.same({}, assert(server:client():children("/parts/members")))
   end)
 
-  it_can("keep an item whose function returns a failure, with a warning unless the item was taken away", function()
+  it_can("keep an item whose function returns, and ignore a failure after the item was taken away", function()
     local warnings = {}
     local c = server:client({ log = function(level, message)
       warnings[#warnings + 1] = level == "warning" and message or nil
     end })
-    local ann = { partition = c:partition("/parts", { "failed", "done", "lost", "moved" }, { settle = 0 }) }
+    local ann = { partition = c:partition("/parts", { "false", "done", "lost", "moved" }, { settle = 0 }) }
     local task = zk.spawn(ann.partition.each, ann.partition, function(item, held)
-      if item == "failed" then
-        return nil, "no database"
+      if item == "false" then
+        return false
       elseif item == "lost" then
         held.lost:wait()
         return nil, "it is gone"
@@ -162,8 +162,7 @@ describe("a partition", function()
     ann.partition:close()
     assert(task:wait())
     c:close()
-    assert.equal(1, #warnings, table.concat(warnings, "\n"))
-    assert.matches('partition_spec.lua:%d+: .*nil, "no database", but this member keeps item failed ', warnings[1])
+    assert.same({}, warnings)
   end)
 
   it_can("end with its client, or its task", function()

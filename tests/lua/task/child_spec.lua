@@ -71,7 +71,7 @@ describe("zk.run", function()
         signal:stop()
         local options = { stdin = ("x"):rep(1e6) }
         local later = zk.spawn(zk.run, { "sh", "-c", "sleep 0.05; exec sleep 0.01 <&-" }, options)
-        io.stderr:write(zk.run({ "sh", "-c", "kill -PIPE $$" }, options).code)
+        io.stderr:write(zk.run({ "sh", "-c", "kill -PIPE $$", check = false }, options).code)
         later:wait()
         zk.sleep(0.01)
         io.stderr:write(" survived")
@@ -97,21 +97,23 @@ describe("zk.run", function()
     end)
   end)
 
-  describe("with check", function()
+  describe("by default", function()
     local function failure(script, options)
-      local result, message, code = zk.run({ "sh", "-c", script, check = true }, options)
+      local result, message, code = zk.run({ "sh", "-c", script }, options)
       assert.same({ nil, "COMMANDFAILED" }, { result, code })
       return message
     end
 
-    it("fails when the command does, with the option in either table", function()
-      local failed = { nil, "COMMANDFAILED: false exited with status 1 (run)", "COMMANDFAILED" }
-      assert.same(failed, { zk.run({ "false", check = true }) })
-      assert.same(failed, { zk.run({ "false" }, { check = true }) })
+    it("fails when the command does, and returns the result as a fourth value", function()
+      local failed = { nil, "COMMANDFAILED: sh exited with status 1 (run)", "COMMANDFAILED",
+        { code = 1, signal = 0, stdout = "a\n" } }
+      assert.same(failed, { zk.run({ "sh", "-c", "echo a; false" }) })
+      assert.same(failed, { zk.run({ "sh", "-c", "echo a; false", check = true }) })
+      assert.equal(1, zk.run({ "false" }, { check = false }).code)
       assert.equal("COMMANDFAILED: sh was killed by signal 9 (run)", failure("kill -9 $$"))
-      assert.equal("a\n", zk.run({ "echo", "a", check = true }).stdout)
+      assert.equal("a\n", zk.run({ "echo", "a" }).stdout)
       assert.equal(1, zk.run({ "false", check = false }).code)
-      assert.equal("ENOENT", select(3, zk.run({ "zklua-no-such-program", check = true })))
+      assert.equal("ENOENT", select(3, zk.run({ "zklua-no-such-program" })))
     end)
 
     it("quotes the end of captured stderr on one line", function()

@@ -91,7 +91,7 @@ function M.command(zk, getenv)
   end
   return function(text)
     local result, _, code = zk.run({ "/bin/sh", "-c", command }, {
-      stdin = text, stdout = "inherit", env = { LESS = getenv("LESS") or "FRX" },
+      stdin = text, stdout = "inherit", check = false, env = { LESS = getenv("LESS") or "FRX" },
     })
     if not result then
       return code == "CANCELLED" -- by Ctrl-C: whoever leafed through it has seen enough

@@ -79,7 +79,7 @@ return {
   LIMIT = { "A client-side limit was reached and nothing was sent, or a sequence counter is exhausted.",
     "For a request over 1,048,575 bytes, raise the servers' jute.maxbuffer and --request-max, or store the data "
       .. "elsewhere. For an exhausted counter, use another parent node." },
-  COMMANDFAILED = { "A command of `zk.run` with `check = true` had a non-zero exit status, or was killed by a signal.",
+  COMMANDFAILED = { "A command of `zk.run` had a non-zero exit status, or was killed by a signal.",
     'See its standard error. With `stderr = "capture"`, the message has the end of it.' },
   READONLY = { "zklua was started with --readonly, so the write was not sent.", "To write, run it without that flag." },
 }

@@ -5,6 +5,7 @@
 local bookkeeping = require "zklua.contender.held.final_writes"
 local closing = require "zklua.base.closing"
 local core = require "zklua.core"
+local pack = require "zklua.base.pack"
 local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.callback_results"
 local sequence = require "zklua.base.sequence"
@@ -59,13 +60,13 @@ function Reader:take(entries)
       self.client.connection:log("warning", ("journal: entries %d to %d were deleted before reader %s read them")
         :format(self.number + 1, entry.number - 1, self.path))
     end
-    local number, results = entry.number, { self.fn(entry) }
+    local number, results = entry.number, pack(self.fn(entry))
     local message, code = task:cut_short()
     if code then
       return { nil, message, code } -- fn may not have looked, and have done nothing with it
     end
+    returned.raise_failure(unpack(results, 1, results.n))
     self.number = number
-    returned.warn(self.client, "entry", self.fn, self, unpack(results, 1, 6))
     if results[1] ~= nil then
       return results
     elseif core.now() >= self.saved_at + SAVED then

@@ -10,10 +10,8 @@ local faults = require "zklua.recipes.queue.worker.faulty_items"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.held.outage_errors"
 local retry = require "zklua.contender.retry"
-local returned = require "zklua.base.callback_results"
 local running = require "zklua.contender.held.running"
 
-local unpack = require("zklua.base.compat").unpack
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local ISOLATE = 300 -- seconds; see worker/isolate.lua
@@ -51,7 +49,7 @@ local function keep(pool, item, step, why, message, code)
       settle(item, step, why)
     until item._over or is_last
     pool.kept = pool.kept - 1
-    if not (item._over or item.lost and pool.queue:_is_closed()) then
+    if not item._over then
       pool.failure = pool.failure or { message = message, code = code }
     end
     if item.lost then
@@ -135,9 +133,6 @@ local function work(pool, item)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
   if not why then
-    if not item._over then -- otherwise the function has decided what becomes of it
-      returned.warn(client, "item", fn, item._path, unpack(results, 2, results.n))
-    end
     local ok, message, code = settle(item, item.done)
     if faults.OF_ITEM[code] and code ~= "NOAUTH" then -- only the parents' ACLs can forbid a delete
       return keep(pool, item, item.done, nil, message, code)
@@ -158,7 +153,9 @@ local function work(pool, item)
   if options.drain then
     client.runtime:sleep(0) -- the signal that has stopped the function's command may not have been read yet
   end
-  if options.is_draining and item.lost then
+  if results[1] and item._is_removed then -- the function has decided what becomes of it
+    return true
+  elseif options.is_draining and item.lost then
     return uncount(item, before)
   elseif not item.lost or tries and item.tries >= tries then
     return put_aside(pool, item, why)

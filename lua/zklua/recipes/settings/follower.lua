@@ -33,7 +33,7 @@ end
 -- What fn has borne is kept. Passes on what it returned.
 function Follower:keep(data, ...)
   local name = self.settings._file
-  if name and data ~= self.kept then
+  if name and data ~= self.kept and not returned.message(...) then
     local done, problem = file.write(name, data)
     self.kept = done and data
     if not done then
@@ -42,7 +42,7 @@ function Follower:keep(data, ...)
       self:warn("settings %s: %s", self.settings._path, problem)
     end
   end
-  return ...
+  return returned.of_each(self.settings, ...)
 end
 
 -- What there is now, nil for nothing: then, and as long as nothing else was fit, it is the file's.
@@ -60,7 +60,7 @@ function Follower:take(data, stat)
   end
   if value ~= nil then
     self.begun = true
-    return self:keep(data, returned.warn(self.settings, "each", self.fn, self.settings, self.fn(value, stat)))
+    return self:keep(data, self.fn(value, stat))
   end
 end
 

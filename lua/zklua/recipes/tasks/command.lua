@@ -8,12 +8,12 @@ local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 -- In an ensemble, whose lease ends earlier: only the command's time from SIGTERM to SIGKILL, and the margin of that.
 local LEAST_GRACE = 5.25
 
---- What it has printed, without the line ends after it, as a shell's `$(...)` has it; or nil, message, code.
+--- Returns the result of a command that has succeeded; or nil, message, code.
 --- LOST: it was told to end, for want of a connection.
 ---@param words string[]
 ---@param held zklua.Held
 ---@param options zklua.RunOptions
----@return string|nil output, string|nil message, string|nil code
+---@return zklua.RunResult|nil result, string|nil message, string|nil code
 return function(runtime, words, held, options)
   local plan = held._node.session.core:lease_plan(0)
   local grace = math.min(GRACE, plan.timeout / 2, (plan.timeout - 2 * plan.lag) * 2 / 3) -- the last: in short sessions
@@ -34,5 +34,5 @@ return function(runtime, words, held, options)
   elseif result.code ~= 0 then
     return nil, ("%s: exit status %d"):format(words[1], result.code)
   end
-  return result.stdout:match("^.*[^\n]") or ""
+  return result
 end

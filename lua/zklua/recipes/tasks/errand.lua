@@ -148,22 +148,41 @@ local function shielded(self, fn, ...)
   return bookkeeping(self.held, self._worker.abandoned, fn, self, ...)
 end
 
+-- Returns the text to store for the results of a handler that has succeeded, or nil and why there is none.
+---@param first any
+---@param ... any
+---@return string|nil result, string|nil why
+local function result_of(first, ...)
+  if first == true and ... ~= "exit" then -- of pcall, zk.timeout or lock:with, but not of os.execute
+    return result_of(...)
+  elseif type(first) == "string" or type(first) == "number" then
+    return tostring(first)
+  elseif returned.is_command(first) then
+    return result_of((first.stdout or ""):match("^.*[^\n]")) -- without its last newlines, as a shell's $(...)
+  elseif not first or first == true or io.type(first) or returned.is_write(first) then
+    return ""
+  end
+  return nil, ("its result is a %s, which cannot be stored; return a string, such as JSON, or nothing")
+    :format(type(first))
+end
+
 -- The result; or nil, why it has failed, and a code.
 local function call_handler(self, handler)
   local runtime, connection = self._client.runtime, self._client.connection
   local task, began = runtime:current(), runtime:now()
   local results, why, trace = attempt(self.held, function()
     if type(handler) == "table" then
-      return command(runtime, handler, self.held, { stdin = self.data,
+      return command(runtime, handler, self.held, { stdin = self.data, check = false,
         env = { ZKLUA_TASK = self.name, ZKLUA_TOKEN = self.held.token_text,
           ZKLUA_TOKEN_DECIMAL = ("%d"):format(self.held.token) } })
     end
     return handler(self)
   end)
-  local ok, result = results[1], results[2]
+  local ok, result = results[1], nil
   if not why then
-    returned.warn(self, "task", handler, self.name, unpack(results, 2, results.n))
-    result = (type(result) == "string" or type(result) == "number") and tostring(result) or ""
+    result, why = result_of(unpack(results, 2, results.n))
+  end
+  if result then
     if #result <= math.max(RESULT_MAX, connection.request_max - OVERHEAD) then
       return result
     end
