@@ -254,7 +254,7 @@ local FILES = {
   { "lua", "ending", "core apache luajit sanitize" },
   { "lua", "garbage", "core luajit sanitize" },
   { "lua/api", "*", "core apache luajit sanitize" },
-  { "lua/api", "callback_results codes ended examples functions ignored option_effects options printing",
+  { "lua/api", "callback_results codes ended examples functions ignored option_effects options printing refusals",
     "core luajit sanitize" },
   { "lua/base", "*", "core luajit" },
   { "lua/base", "file", "core system luajit sanitize" },

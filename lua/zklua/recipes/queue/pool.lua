@@ -114,7 +114,7 @@ local function share(pool)
       end
     end
     local left = WAITS[code] and (deadline and pool.busy == 0 and deadline - runtime:now() or math.huge)
-    if code == "EMPTY" and pool.busy == 0 or queue:_is_closed() then
+    if code == "EMPTY" and pool.busy == 0 or queue:_is_closed() and not (item and code) then
       return true
     elseif code == "EMPTY" then
       is_spare = true

@@ -74,19 +74,6 @@ local function empty_message(path)
   return ("EMPTY: queue %s is empty, or all its items are leased or delayed"):format(path)
 end
 
--- After `queue:close()`, `queue:each` does not return the error of an acknowledgement. So `last.ack_error` gets it.
--- This depends on recipes/queue/worker.lua, which looks up `done` in the item after the function has returned.
----@param item zklua.Item
----@param last { ack_error: { message: string, code: string }|nil }
-local function record_ack_error(item, last)
-  local done = item.done
-  rawset(item, "done", function(self)
-    local ok, message, code = done(self)
-    last.ack_error = not ok and code ~= "CANCELLED" and { message = message, code = code } or nil
-    return ok, message, code
-  end)
-end
-
 -- One item, or each that comes, under a lease: done when the command succeeds, else given back.
 local work = hold.apart(function(sh, args, client, command, wait)
   local path = sh:path(args.path)
@@ -109,7 +96,7 @@ local work = hold.apart(function(sh, args, client, command, wait)
       result.stopped = false
       queue:close()
     end
-    last = { result, problem, status, lost = item.lost }
+    last = { result, problem, status, item = item }
     if not result or result.stopped then
       queue:close()
       client.runtime:current():cancel() -- so that it is not the item that has failed
@@ -121,7 +108,6 @@ local work = hold.apart(function(sh, args, client, command, wait)
     if not hold.is_done(result) then
       return nil, problem or hold.describe(result)
     end
-    record_ack_error(item, last)
   end
   local options = { tries = args.tries, wait = wait, pause = args.all and not args.backoff and 1 or 0,
     backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout,
@@ -132,12 +118,13 @@ local work = hold.apart(function(sh, args, client, command, wait)
   else
     ok, message, code = queue:each(process, options)
   end
-  if not ok then
+  local is_done = last and last.item and hold.is_done(last[1])
+  if not ok and is_done and not last.item._is_removed and code ~= "CANCELLED" then
+    return hold.not_noted(message, code)
+  elseif not ok then
     return nil, message, code
-  elseif last and hold.is_done(last[1]) and last.lost:is_set() then
-    return hold.not_noted(last.lost.reason, "LOST")
-  elseif last and last.ack_error then
-    return hold.not_noted(last.ack_error.message, last.ack_error.code)
+  elseif is_done and last.item.lost:is_set() then
+    return hold.not_noted(last.item.lost.reason, "LOST")
   elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
     return hold.finish(sh, command, { signal = command.asked() })
   elseif last then
