@@ -404,6 +404,14 @@ function M.attach(scheduler, host)
 
   waits.start = start
 
+  --- Runs the coroutine that has just been started, and no other, until it waits.
+  function waits.run_last()
+    tail = tail - 1
+    local co = ready[tail]
+    ready[tail] = nil
+    go_on(co)
+  end
+
   --- What stands for a coroutine of the host's own: itself, for it runs to its end once. Nil for others.
   function scheduler.visitor(co)
     return resumers[co] == HOSTS and co or nil
