@@ -8,7 +8,6 @@ local runtimes = require "zklua.runtime"
 local sorted_keys = require "zklua.base.sorted_keys"
 local step_down = require "zklua.nginx.step_down"
 local killed_threads = require "zklua.nginx.killed_threads"
-local messages = require "zklua.session.messages"
 local workers = require "zklua.nginx.workers"
 local wrong = require "zklua.base.wrong"
 
@@ -86,7 +85,6 @@ function M.new()
   -- Sessions have not ended in time, and whoever looks after them is ended.
   function scheduler.dismiss()
     dismiss()
-    messages.flush(runtime)
     if next(runtime.connections) then
       log("warning", ("the worker is exiting and ZooKeeper is not responding; sessions left to expire: %d"):format(
         runtime.open_count))
