@@ -40,11 +40,6 @@ function core.survive_broken_pipes(undo) end
 ---@param text string
 ---@return boolean
 function core.write_stderr(file, text) end
---- Writes `text` to standard error when the process exits, unless `withdraw` has been called or both functions have
---- been collected. A coroutine that calls `begin` has received the text: if it calls `os.exit`, nothing is written.
----@param text string
----@return fun() withdraw, fun() begin
-function core.exit_message(text) end
 --- Until `leave_ctrl_c`, redirects the next SIGINT from the handler of lua5.4 or luajit to a file descriptor, which
 --- becomes readable. Returns that descriptor. Returns nil if the process has another handler or none, and after the
 --- first SIGINT.

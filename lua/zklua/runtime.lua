@@ -5,7 +5,6 @@ local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
 local finalizer = require "zklua.base.finalizer"
-local handlers = require "zklua.base.handlers"
 local in_order = require "zklua.base.in_order"
 local library_source = require "zklua.base.library_source"
 local log = require "zklua.base.log"
@@ -70,7 +69,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
-    unconnected_clients = {}, handling = handlers.new(), -- see session/messages.lua
+    unconnected_clients = {}, -- see session/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
     past = metrics.new(), -- what the others have counted
@@ -110,8 +109,6 @@ function M.new(options)
         self.main:cancel(reasons.SIGNAL)
       end,
     })
-  -- Lua runs finalizers in reverse order, so this one comes after the program's and just before the scheduler stops.
-  self.flush_at_close = finalizer(function() messages.flush(self) end)
   self.now = self.scheduler.now -- seconds, monotonic, counting suspend
   self.main = tasks.new(self, "main")
   self.scheduler.on_gone = function(visitor)
@@ -581,7 +578,6 @@ function Runtime:leave(done)
       end
     end
     self:close(LAST_WORDS)
-    messages.flush(self)
     done()
   end)
 end

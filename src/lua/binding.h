@@ -260,9 +260,6 @@ struct zkl_sasl *zkl_sasl_open(const char *file, const char *section,
 /* input_file.c: core.read_input */
 int zkl_read_input(lua_State *L);
 
-/* exit_message.c: core.exit_message */
-int zkl_exit_message(lua_State *L);
-
 /* output_file.c: core.output_file, and the class of what it returns */
 int zkl_output_file(lua_State *L);
 void zkl_register_output_file(lua_State *L);

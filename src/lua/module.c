@@ -269,7 +269,6 @@ static const luaL_Reg functions[] = {
     { "output_file", zkl_output_file },
     { "private_file", zkl_private_file },
     { "write_stderr", core_write_stderr },
-    { "exit_message", zkl_exit_message },
     { "forks", core_forks },
     { "spawn", zkl_spawn_guarded },
     { "isolate_socket", zkl_isolate_socket },

@@ -27,12 +27,6 @@ function M.write(text)
   end
 end
 
---- Returns whether the program has put another object in the place of `io.stderr`.
----@return boolean
-function M.is_redirected()
-  return not core.write_stderr(io.stderr, "")
-end
-
 --- The `log` option of a client that the library keeps quiet. It does not count as a logger of the program.
 --- A standard function without effects, because each simulated process loads its own copy of this module.
 M.discard = rawequal

@@ -452,6 +452,8 @@ local function new(options, outer)
     waits.start(false, fn, ...)
   end
 
+  scheduler.run_last = not outer.turn and waits.run_last or nil -- see session/messages.lua
+
   refresher = refreshers.new(scheduler, waits, run_daemons, options.on_warning or nothing)
   scheduler.refresher = refresher
 

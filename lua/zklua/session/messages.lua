@@ -1,9 +1,8 @@
 --- Routes log messages, and the errors that no caller receives, to the program's functions or to the runtime's default.
 ---
---- A client's own message goes to that client's function. Any other goes to the function of every open client, and to
---- the default unless all of them have one.
-local core = require "zklua.core"
-local handlers = require "zklua.base.handlers"
+--- A client's own message goes to that client's function, and also to the default if the function waits or fails. Any
+--- other goes to the default and to the function of every open client. So no message depends on a function that the
+--- program's end could cut short.
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local tasks = require "zklua.task.task"
@@ -26,7 +25,7 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field handles_message boolean|nil  it runs an error handler or a logger of the program
 ---@field cause { series: { count: integer }, time: number }|nil  of an error handler, and of the tasks below it
 ---@field connection zklua.Listener|nil  the only client that its error concerns
----@field co thread|nil
+---@field is_exiting boolean|nil  it waits in the executable's os.exit
 ---@field is_reported boolean|nil
 ---@field failed boolean|nil
 ---@field name string|nil
@@ -39,7 +38,6 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field on_error fun(message: any, trace: string, task: zklua.Task|nil, is_handled: boolean|nil)|nil
 ---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
----@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
@@ -48,8 +46,14 @@ local messages = {}
 ---@param text string
 ---@param task zklua.Task|nil  that has failed
 ---@return string
-local function line_of(text, task)
-  return "zklua: " .. log.escape((task and ("task %s: "):format(task:label()) or "") .. text) .. "\n"
+local function with_label(text, task)
+  return (task and ("task %s: "):format(task:label()) or "") .. text
+end
+
+---@param text string
+---@return string
+local function line_of(text)
+  return "zklua: " .. log.escape(text) .. "\n"
 end
 
 --- Writes a message to the default destination.
@@ -74,137 +78,83 @@ function messages.write_error(runtime, message, trace, task, is_handled)
   if runtime.on_error then
     runtime.on_error(message, trace, task, is_handled)
   elseif not is_handled then
-    runtime.write_stderr(line_of(trace, task))
+    runtime.write_stderr(line_of(with_label(trace, task)))
   end
 end
 
--- Returns what `functions_of` finds for the open clients, each function once, and whether every client has one.
+-- Returns the open clients, and those of nginx that have not connected yet.
 ---@param runtime zklua.Runtime
----@param functions_of fun(client: zklua.Listener, add: fun(fn: function, wrapper: function|nil)): boolean
----@param only zklua.Listener|nil  to ask in place of the open clients
----@return function[] found, boolean is_complete
-local function collect(runtime, functions_of, only)
-  local found, seen, is_complete = {}, {}, true
-  local function add(fn, wrapper)
-    if not seen[fn] then
-      found[#found + 1], seen[fn] = wrapper or fn, true
-    end
+---@return zklua.Listener[]
+local function listeners(runtime)
+  local found = {}
+  for _, listener in ipairs(in_order(runtime.connections)) do
+    found[#found + 1] = not listener.is_internal and listener or nil
   end
-  local clients = in_order(runtime.connections) ---@type zklua.Listener[]
   for _, client in pairs(runtime.unconnected_clients) do
-    clients[#clients + 1] = client
+    found[#found + 1] = client
   end
-  for _, client in ipairs(only and { only } or clients) do
-    is_complete = (client.is_internal or functions_of(client, add)) and is_complete
-  end
-  return found, is_complete and found[1] ~= nil
+  return found
 end
 
--- Returns a function that calls `write` at most once.
-local function once(write)
+-- Returns a function that writes a message to the default at its first call.
+---@param runtime zklua.Runtime
+---@param level string
+---@param message string
+---@return fun()
+local function fallback(runtime, level, message)
   local is_written = false
   return function()
     if not is_written then
       is_written = true
+      messages.write(runtime, level, message)
+    end
+  end
+end
+
+-- Starts a function of the program as a task, so that it may wait.
+---@param runtime zklua.Runtime
+---@param write fun()|nil  called if the function waits or fails
+---@param fn function
+---@param ... any
+---@return zklua.Task
+local function start(runtime, write, fn, ...)
+  local task = runtime:spawn(fn, ...)
+  task.handles_message = true
+  if not write then
+    return task
+  end
+  local function write_if_waiting()
+    return task.ended or task.is_exiting or write()
+  end
+  task:on_end(function()
+    if task.failed then
       write()
     end
+  end)
+  if runtime.scheduler.run_last and runtime.scheduler.waiting() == "pump" then
+    runtime.scheduler.run_last() -- the main thread may end without running the event loop again
+    write_if_waiting()
+  else
+    runtime:spawn(write_if_waiting) -- tasks start in order
   end
+  return task
 end
 
---- Writes the messages whose functions have not finished to the default, because the program ends.
----@param runtime zklua.Runtime
-function messages.flush(runtime)
-  for fall_back, task in runtime.handling:each() do
-    local is_exiting = task.co and (task.co == running() or status(task.co) == "normal") -- it has called os.exit
-    if not is_exiting then
-      fall_back()
-    end
-  end
-  runtime.handling = handlers.new()
-end
-
-local function nothing() end
-
--- Starts functions of the program as tasks, so that they may wait. `write` runs if one fails or does not finish.
----@param runtime zklua.Runtime
----@param functions (fun(fall_back: fun()))[]  one that catches a failure calls its argument
----@param write fun()
----@param line string|false  what `write` would write to standard error
----@return zklua.Task[]
-local function start(runtime, functions, write, line)
-  local started, unfinished, withdraw, begin = {}, #functions, nothing, nothing
-  if line and unfinished > 0 and not runtime.on_error then -- a runtime's owner flushes at exit by itself
-    withdraw, begin = core.exit_message(line)
-  end
-  local function fall_back()
-    withdraw()
-    write()
-  end
-  for i, fn in ipairs(functions) do
-    local task = runtime:spawn(function()
-      if unfinished == 1 and not runtime.scheduler.switches_stacks then -- otherwise the text is written at any exit
-        begin()
-      end
-      fn(fall_back)
-    end)
-    started[i], task.handles_message = task, true
-    local remove = runtime.handling:add(fall_back, task)
-    task:on_end(function()
-      remove()
-      unfinished = unfinished - 1
-      if task.failed or task.code then
-        fall_back()
-      elseif unfinished == 0 then
-        withdraw()
-      end
-    end)
-  end
-  if withdraw ~= nothing and log.is_redirected() then -- exit() cannot write there, so a function's wait is enough
-    runtime:spawn(function() return unfinished > 0 and fall_back() end)
-  end
-  return started
-end
-
----@param client zklua.Listener
----@param add fun(fn: function)
----@return boolean
-local function log_function(client, add)
-  local fn = client.options.log
-  if fn and fn ~= log.discard then
-    add(fn)
-    return true
-  end
-  return false
-end
-
--- Returns the functions that get a message of no client, and a function that writes it to the default.
+-- Writes a message of no client to the default, and returns the functions that also get it, each once.
 ---@param runtime zklua.Runtime
 ---@param level string
 ---@param message string
----@return function[] found, fun() write, boolean is_complete
-local function loggers(runtime, level, message)
-  local write = once(function() messages.write(runtime, level, message) end)
-  local task, found, is_complete = runtime.tasks[running()], {}, false
-  if not (task and task.handles_message) then
-    found, is_complete = collect(runtime, log_function)
+---@return function[]
+local function write_and_find_loggers(runtime, level, message)
+  messages.write(runtime, level, message)
+  local task, found, seen = runtime.tasks[running()], {}, { [log.discard] = true }
+  for _, client in ipairs(task and task.handles_message and {} or listeners(runtime)) do
+    local fn = client.options.log
+    if fn and not seen[fn] then
+      found[#found + 1], seen[fn] = fn, true
+    end
   end
-  if not is_complete then
-    write()
-  end
-  return found, write, is_complete
-end
-
--- Takes what `pcall` or `resume` has returned for a logger. Its error is only logged, so that no exit status changes.
----@param runtime zklua.Runtime
----@param write fun()
----@param prefix string
----@param ok boolean
----@param failure any
-local function check_logger(runtime, write, prefix, ok, failure)
-  if not ok then
-    write()
-    messages.write(runtime, "error", prefix .. tostring(failure))
-  end
+  return found
 end
 
 --- Logs a message.
@@ -214,17 +164,18 @@ end
 ---@param options { log: function|nil }|false|nil  of the client that it belongs to
 function messages.log(runtime, level, message, options)
   if not options then
-    local found, write, is_complete = loggers(runtime, level, message)
-    for i, fn in ipairs(found) do
-      found[i] = function(fall_back)
-        check_logger(runtime, fall_back, "error in log: ", pcall(fn, level, message))
-      end
+    for _, fn in ipairs(write_and_find_loggers(runtime, level, message)) do
+      start(runtime, nil, function()
+        local ok, failure = pcall(fn, level, message)
+        if not ok then -- only logged, so that no exit status changes
+          messages.write(runtime, "error", "error in log: " .. tostring(failure))
+        end
+      end)
     end
-    start(runtime, found, write, is_complete and level ~= "info" and line_of(message))
-  elseif options.log then
-    runtime:spawn(options.log, level, message).handles_message = true
-  else
+  elseif not options.log then
     messages.write(runtime, level, message)
+  elseif options.log ~= log.discard then
+    start(runtime, fallback(runtime, level, message), options.log, level, message)
   end
 end
 
@@ -232,12 +183,12 @@ end
 ---@param runtime zklua.Runtime
 ---@param message string
 function messages.warn_now(runtime, message)
-  local found, write = loggers(runtime, "warning", message)
-  for _, fn in ipairs(found) do
+  for _, fn in ipairs(write_and_find_loggers(runtime, "warning", message)) do
     local co = create(function() fn("warning", message) end)
     local ok, failure = resume(co)
-    check_logger(runtime, write, "error in log, which must not wait for this warning: ",
-      ok and status(co) == "dead", failure)
+    if not ok or status(co) ~= "dead" then
+      messages.write(runtime, "error", "error in log, which must not wait for this warning: " .. tostring(failure))
+    end
   end
 end
 
@@ -247,12 +198,53 @@ end
 ---@param message any
 ---@param trace string
 function messages.call_on_error(runtime, on_error, message, trace)
-  local task = assert(runtime:current())
+  local task, has_returned = assert(runtime:current()), false
+  runtime.scheduler.spawn(function() -- runs as soon as this task waits
+    return has_returned or task.is_exiting or messages.write(runtime, "error", trace)
+  end)
   local ok, failure = xpcall(on_error, tasks.keep_trace(task), tostring(message), trace)
+  has_returned = true
   if not ok then
     runtime.on_error_trace = task.trace
     error(failure, 0)
   end
+end
+
+-- Starts the "error" handlers of each client, or else its `on_error`. A function that clients share starts once.
+---@param runtime zklua.Runtime
+---@param clients zklua.Listener[]
+---@param write fun()|nil  called if one of them waits or fails
+---@param message any
+---@param trace string
+---@return zklua.Task[]
+local function start_error_handlers(runtime, clients, write, message, trace)
+  local started, seen = {}, {}
+  local function add(fn, wrapper)
+    if not seen[fn] then
+      local task = start(runtime, write, wrapper or fn, tostring(message), trace)
+      started[#started + 1], seen[fn], task.name = task, true, "error handler"
+    end
+  end
+  for _, client in ipairs(clients) do
+    local registered = client.handlers and client.handlers.error
+    if registered and not registered:empty() then
+      for fn in registered:each() do
+        add(fn, function(...) return client:run_handler("error", fn, ...) or write and write() end)
+      end
+    elseif client.options.on_error then
+      add(client.options.on_error)
+    end
+  end
+  return started
+end
+
+--- Passes an error of a client to its handlers of "error", which it must have.
+---@param runtime zklua.Runtime
+---@param client zklua.Listener
+---@param message any
+---@param trace string
+function messages.emit_error(runtime, client, message, trace)
+  start_error_handlers(runtime, { client }, fallback(runtime, "error", trace), message, trace)
 end
 
 --- Reports an error that no caller receives.
@@ -275,27 +267,13 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
     messages.write_error(runtime, message, trace, task)
     return
   end
-  local write = once(function() messages.write_error(runtime, message, trace, task) end)
-  local found, is_complete = collect(runtime, function(client, add)
-    local on_error, registered = client.options.on_error, client.handlers and client.handlers.error
-    if registered and not registered:empty() then
-      for fn in registered:each() do
-        add(fn, function(fall_back) return client:run_handler("error", fn, tostring(message), trace) or fall_back() end)
-      end
-      return true
-    elseif on_error then
-      add(on_error, function() on_error(tostring(message), trace) end)
-    end
-    return on_error ~= nil
-  end, task and task.connection)
-  if is_complete then
-    messages.write_error(runtime, message, trace, task, true)
-  else
-    write()
+  local owner = task and task.connection
+  local write = owner and fallback(runtime, "error", with_label(trace, task))
+  local started = start_error_handlers(runtime, owner and { owner } or listeners(runtime), write, message, trace)
+  for _, handler in ipairs(started) do
+    handler.cause, runtime.has_causes = { series = series, time = now }, true
   end
-  for _, handler in ipairs(start(runtime, found, write, is_complete and line_of(trace, task))) do
-    handler.name, handler.cause, runtime.has_causes = "error handler", { series = series, time = now }, true
-  end
+  messages.write_error(runtime, message, trace, task, owner and started[1] ~= nil)
 end
 
 return messages

@@ -19,15 +19,18 @@ local function outcome(running)
 end
 
 describe("a script with on_error and log", function()
-  it("hears of a failed task, and still exits with status 1", function()
-    assert.same({ 1, "on_error bug\n", "" }, outcome(start("zk.spawn(error, 'bug', 0)")))
+  it("hears of a failed task, which is also printed, and still exits with status 1", function()
+    local result = outcome(start("zk.spawn(error, 'bug', 0)"))
+    assert.same({ 1, "on_error bug\n" }, { result[1], result[2] })
+    assert.matches("^zklua: task [^\n]*: bug\n", result[3])
   end)
 
   it("can exit when the leader's task fails", function()
-    assert.same({ 3, "on_error bug\n", "" }, outcome(start([[
+    local result = outcome(start([[
       zk.spawn(function() c:election("/leader"):campaign(function() error("bug", 0) end) end)
       zk.sleep(60)
-    ]], "os.exit(3)")))
+    ]], "os.exit(3)"))
+    assert.same({ 3, "on_error bug\n" }, { result[1], result[2] })
   end)
 
   it("hears once of each task that fails while the program ends", function()
@@ -35,89 +38,43 @@ describe("a script with on_error and log", function()
       zk.spawn(function() zk.sleep(60) zk.shield(zk.sleep, 0.01) error("slow", 0) end)
       zk.spawn(function() zk.sleep(60) error("fast", 0) end)
     ]]))
-    assert.same({ 1, "on_error fast\non_error slow\n", "" }, result)
+    assert.same({ 1, "on_error fast\non_error slow\n" }, { result[1], result[2] })
   end)
 
-  it("prints the error if the program ends while on_error waits", function()
-    for _, code in ipairs({ "zk.spawn(error, 'bug', 0)", "zk.spawn(function() zk.sleep(60) error('bug', 0) end)",
-      "zk.spawn(error, 'bug', 0) zk.pause() os.exit(1)" }) do
-      local result = outcome(start(code, "zk.sleep(60)"))
-      assert.equal(1, result[1])
-      assert.matches("^zklua: task [^\n]*: bug\n", result[3])
-    end
+  local FAILING_JOB = [[
+    local jobs = c:queue("/jobs")
+    assert(jobs:put("job"))
+    jobs:each(function() error("bug", 0) end, { tries = 1, wait = 0 })
+  ]]
+
+  it("prints a job's error if on_error waits, and keeps its exit status", function()
+    local result = outcome(start(FAILING_JOB, "zk.pause()"))
+    assert.same({ 0, "on_error bug\n" }, { result[1], result[2] })
+    assert.matches("^zklua: item [^\n]*: bug\nstack traceback:", result[3])
   end)
 
-  describe("in a plain interpreter", function()
-    -- Returns standard output and standard error.
-    local function run(code, in_on_error)
-      local result = program.run({ rawget(_G, "jit") and "luajit" or "lua5.4", "-" }, { stdin = ([[
-        package.path, package.cpath = %q, %q
-        local exit, zk = os.exit, require "zklua"
-        %s %s]]):format(package.path, package.cpath, CONNECT:format(in_on_error or ""), code) })
-      return result.stdout, result.stderr
-    end
+  it("does not print a job's error if on_error exits", function()
+    assert.same({ 3, "on_error bug\n", "" }, outcome(start(FAILING_JOB, "os.exit(3)")))
+  end)
 
-    -- `exit` stands for os.exit(main()) too, which fetches the function before main runs.
-    for _, ending in ipairs({ "", "os.exit(0)", "os.exit(0, true)", "exit(0)", "zk.spawn(exit, 0) zk.sleep(60)",
-      "zk.spawn(require('luv').stop) require('luv').run() exit(0)" }) do
-      it("prints the error once if on_error waits, and the program ends with: " .. ending, function()
-        for _, second in ipairs({ "", "zk.connect('memory:', { on_error = function() zk.sleep(60) end })",
-          "zk.connect('memory:', { on_error = function() end })", "zk.connect('memory:')",
-          "zk.connect('memory:'):on('error', function() error('in the handler') end)" }) do
-          local _, stderr = run(second .. " zk.spawn(error, 'bug', 0) zk.pause() " .. ending, "zk.sleep(60)")
-          assert.equal(1, select(2, stderr:gsub("zklua: task [^\n]*: bug\n", "")))
+  for _, host in ipairs({ program.zklua(), rawget(_G, "jit") and "luajit" or "lua5.4" }) do
+    for _, ending in ipairs({ "", "os.exit(0)" }) do
+      it(("loses no message in %s if both wait, and it ends with: %s"):format(host:match("[^/]*$"), ending), function()
+        local result = program.run({ host, "-e", [[
+          local zk = require "zklua"
+          local function wait() zk.sleep(60) end
+          local jobs = assert(zk.connect("memory:", { on_error = wait, log = wait })):queue("/jobs")
+          assert(jobs:put("job"))
+          zk.spawn(error, "bug", 0)
+          jobs:each(function() return nil, "down" end, { tries = 1, wait = 0 })
+          zk.now(1)
+        ]] .. ending }, { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
+        for _, text in ipairs({ ": bug\n", "has failed: down\n", "zk.now ignores" }) do
+          assert.equal(1, select(2, result.stderr:gsub(text, "")), result.stderr)
         end
       end)
     end
-
-    for _, code in ipairs({ "zk.now(1)", "zk.now(1) exit(0)", "coroutine.wrap(function() zk.now(1) end)() exit(0)",
-      "zk.spawn(function() zk.now(1) exit(0) end) zk.sleep(60)" }) do
-      it("prints a warning once if the program ends before log has run: " .. code, function()
-        local stdout, stderr = run(code)
-        assert.equal("", stdout)
-        assert.matches("^zklua: [^\n]*zk.now ignores[^\n]*\n$", stderr)
-      end)
-    end
-
-    it("prints nothing if one on_error has returned and another exits", function()
-      assert.same({ "on_error bug\n", "" },
-        { run("zk.connect('memory:', { on_error = function() exit(0) end }) zk.spawn(error, 'bug', 0) zk.sleep(60)") })
-    end)
-
-    it("prints the error of a task that fails inside a finalizer before the Lua state is gone", function()
-      local stdout, stderr = run([[
-        last = require("zklua.base.finalizer")(function()
-          zk.spawn(error, "bug", 0)
-          zk.pause()
-          io.stderr = io.stdout -- which exit() could not write to
-        end)
-      ]], "zk.sleep(60)")
-      assert.matches("^on_error bug\nzklua: task [^\n]*: bug\n", stdout)
-      assert.equal("", stderr)
-    end)
-
-    it("writes the error to a replaced io.stderr if on_error waits, and only then", function()
-      local code = "io.stderr = io.stdout zk.spawn(error, 'bug', 0) zk.pause() exit(0)"
-      local stdout, stderr = run(code, "zk.sleep(60)")
-      assert.matches("^on_error bug\nzklua: task [^\n]*: bug\n", stdout)
-      assert.equal("", stderr)
-      assert.same({ "on_error bug\n", "" }, { run(code) })
-    end)
-
-    it("prints no warning that log has received", function()
-      local stdout, stderr = run("zk.now(1) zk.pause() exit(0)")
-      assert.matches("^warning [^\n]*zk.now ignores[^\n]*\n$", stdout)
-      assert.equal("", stderr)
-    end)
-
-    it("prints nothing if on_error itself exits, or has returned", function()
-      for _, in_on_error in ipairs({ "os.exit(0, true)", "os.exit(0)", "zk.sleep(0.01) exit(0)",
-        "zk.sleep(0.01) done:set()" }) do
-        assert.same({ "on_error bug\n", "" },
-          { run("done = zk.flag() zk.spawn(error, 'bug', 0) done:wait() exit(0)", in_on_error) })
-      end
-    end)
-  end)
+  end
 
   it("does not hear of the tasks that SIGTERM cancels or interrupts", function()
     local running = start([[
@@ -152,6 +109,6 @@ describe("a script with on_error and log", function()
     running:kill("sigterm")
     local result = outcome(running)
     assert.matches("\nwarning the drain limit of 0.01 s has passed", result[2], 1, true)
-    assert.equal("", result[3])
+    assert.matches("^zklua: the drain limit", result[3])
   end)
 end)

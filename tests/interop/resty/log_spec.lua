@@ -32,6 +32,25 @@ describe("the library's messages in nginx's log #once", function()
     finally(function() server:stop() end)
     server:logs("on_error: bug")
     server:logs("log: warning: cannot write cache_file")
-    assert.not_matches("zklua: ", server:log(), 1, true)
+    server:logs("zklua: bug")
+    server:logs("zklua: cannot write cache_file")
+  end)
+
+  it("include a client's warning if its log function waits", function()
+    local server = nginx.start({
+      env = { LD_PRELOAD = false },
+      http = ([[init_worker_by_lua_block {
+        local zk = require "resty.zklua"
+        zk.spawn(function()
+          local function log(_, message) return message == "slow" and ngx.sleep(0.01) end
+          local connection = assert(zk.connect("%s", { log = log, timeout = 25 })).connection
+          connection:log("warning", "fast")
+          connection:log("warning", "slow")
+        end)
+      }]]):format(require("support.zkserver").shared().connect_string),
+    })
+    finally(function() server:stop() end)
+    server:logs("zklua: slow")
+    assert.not_matches("zklua: fast", server:log(), 1, true)
   end)
 end)

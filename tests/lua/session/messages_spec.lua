@@ -52,7 +52,7 @@ describe("a message", function()
   end
 
   describe("of no client", function()
-    it("goes to each client's function once, and not to the default", function()
+    it("goes to each client's function once, and to the default", function()
       local shared = { on_error = on_error("a"), log = log("a") }
       connect(shared)
       connect({ on_error = on_error("b"), log = log("b") })
@@ -60,16 +60,13 @@ describe("a message", function()
       fail("bug")
       warn("late")
       assert.same({ "a bug", "b bug", "a warning late", "b warning late" }, heard)
-      assert.same({}, default)
+      assert.same({ "bug", "late" }, default)
     end)
 
-    it("also goes to the default if a client has no function", function()
-      connect({ on_error = on_error("a"), log = log("a") })
-      connect()
-      fail("bug")
-      warn("late")
-      assert.same({ "a bug", "a warning late" }, heard)
-      assert.same({ "bug", "late" }, default)
+    it("reaches the default before any function runs", function()
+      connect({ log = log("a") })
+      runtime:log("warning", "late")
+      assert.same({ {}, { "late" } }, { heard, default })
     end)
 
     it("goes only to the default after the clients have closed", function()
@@ -80,12 +77,6 @@ describe("a message", function()
       assert.same({ "bug", "late" }, default)
     end)
 
-    it("is not hidden by the quiet client of a test server", function()
-      zk.server():client()
-      warn("late")
-      assert.same({ "late" }, default)
-    end)
-
     it("goes to the handlers of c:on instead of that client's on_error", function()
       local c = connect({ on_error = on_error("option") })
       local off = c:on("error", on_error("handler"))
@@ -93,7 +84,6 @@ describe("a message", function()
       off()
       fail("second")
       assert.same({ "handler first", "option second" }, heard)
-      assert.same({}, default)
     end)
 
     it("reaches functions that wait", function()
@@ -134,13 +124,13 @@ describe("a message", function()
     it("reaches log at once if it says that the event loop does not run", function()
       connect({ log = log("a") })
       runtime:warn_now("stuck")
-      assert.same({ { "a warning stuck" }, {} }, { heard, default })
+      assert.same({ { "a warning stuck" }, { "stuck" } }, { heard, default })
     end)
 
-    it("goes to the default then if log has to wait", function()
+    it("reports a log that tries to wait then", function()
       connect({ log = function() zk.sleep(0) end })
       runtime:warn_now("stuck")
-      assert.equal("stuck", default[1])
+      assert.same({ "stuck", 2 }, { default[1], #default })
     end)
   end)
 
@@ -162,6 +152,62 @@ describe("a message", function()
     assert(c:create("/watched"))
     settle()
     assert.same({ { "own bug" }, {} }, { heard, default })
+  end)
+
+  describe("of a client", function()
+    local function raise() error("bug", 0) end
+
+    local SOURCES = {
+      ["a warning of the main thread"] = function(c) c.connection:log("warning", "bug") end,
+      ["a warning of a task"] = function(c) zk.spawn(c.connection.log, c.connection, "warning", "bug") end,
+      ["a watch function's error"] = function(c)
+        c:exists("/watched", { watch = raise })
+        assert(c:create("/watched"))
+      end,
+      ["a job's error"] = function(c)
+        local queue = c:queue("/jobs")
+        assert(queue:put("job"))
+        zk.spawn(queue.each, queue, raise, { tries = 1, wait = 0 })
+      end,
+    }
+
+    for name, source in pairs(SOURCES) do
+      for _, is_registered in ipairs({ false, true }) do
+        for _, waits in ipairs({ false, true }) do
+          it(("goes to the default only if its function waits: %s, %s, %s"):format(name,
+            is_registered and "c:on" or "options", waits and "waiting" or "not waiting"), function()
+            local called, go = zk.flag(), zk.flag()
+            local function handler(first, second)
+              if (first .. second):find("bug") then
+                called:set()
+                return waits and go:wait()
+              end
+            end
+            local c = connect({ log = handler, on_error = not is_registered and handler or nil })
+            if is_registered then
+              c:on("error", handler)
+            end
+            source(c)
+            assert(called:wait(25))
+            local at_once = { table.concat(default) }
+            go:set()
+            settle()
+            assert.same(waits and { "bug" } or {}, default)
+            assert.same({ table.concat(default) }, at_once)
+          end)
+        end
+      end
+    end
+
+    it("reaches log even if the main thread never waits again", function()
+      connect({ log = log("a") }).connection:log("warning", "late")
+      assert.same({ { "a warning late" }, {} }, { heard, default })
+    end)
+
+    it("goes to the default if log fails", function()
+      connect({ log = function(level) return level == "info" or raise() end }).connection:log("warning", "late")
+      assert.same({ "late", "bug" }, default)
+    end)
   end)
 
   describe("whose function fails", function()
@@ -245,16 +291,15 @@ describe("a message", function()
     assert.same({ false, "bug", { "a bug" } }, { ok, message, heard })
   end)
 
-  it("is not hidden by the quiet clients of a simulation", function()
-    local world = worlds()
-    local process = require("zklua.sim.process").start(world, { name = "a", servers = "10.0.0.1",
-      connect = { log = require("zklua.base.log").discard },
-      main = function(simulated)
-        assert(simulated.connect())
-        simulated.runtime:log("warning", "late")
-      end })
+  it("goes to the default of a simulated process if log waits", function()
+    local world, _, start = worlds()
+    local process = start("a", function(simulated)
+      local queue = assert(simulated.connect({ log = function() simulated.sleep(60) end })):queue("/jobs")
+      assert(queue:put("job"))
+      queue:each(function() return nil, "down" end, { tries = 1, wait = 0 })
+    end)
     world:run(10)
-    assert.equal("warning: late\n", process.output[1][3])
+    assert.matches("warning: item [^\n]* has failed: down\n", process:text("stderr"))
   end)
 
   it("that on_error handles still counts in the simulator", function()

@@ -11,7 +11,6 @@ local escape = require "zklua.base.escape"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
-local messages = require "zklua.session.messages"
 local readonly = require "zklua.base.readonly"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
@@ -237,6 +236,7 @@ function Run:replace_exit()
   os.exit = function(status, close)
     local mode = scheduler.waiting()
     if mode then
+      self.runtime:current().is_exiting = true
       self:close()
     end
     if close and mode == "park" then
@@ -278,7 +278,6 @@ function Run:close()
   if not ok then
     complain("cannot close sessions: " .. describe(message))
   end
-  messages.flush(self.runtime)
 end
 
 -- The main task yields to nobody: it is told so, as by Lua's own, where it would stand for good.
