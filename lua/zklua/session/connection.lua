@@ -341,7 +341,7 @@ end
 ---@param in_handler boolean|nil  of such errors: it is not told to those
 function Connection:report(message, trace, in_handler)
   if not in_handler and not self.handlers.error:empty() then
-    self:emit("error", tostring(message), trace)
+    messages.emit_error(self.runtime, self, message, trace)
   elseif self.options.on_error then
     messages.call_on_error(self.runtime, self.options.on_error, message, trace)
   else
