@@ -381,21 +381,24 @@ end
 -- Links ----------------------------------------------------------------------
 
 -- A process that ends without closing its clients tells the server so, if the socket takes it.
--- The guard is made after the socket: finalizers run in reverse order, so the socket still lives.
-local function new_guard(self, link)
-  local guard
-  guard = finalizer(function()
-    if not link.dropped and not self.ended and not self.handler:forked() then
-      self.core:close(0.1)
-      local bytes = self.core:output(link.number)
-      while bytes do -- what was asked before, then closeSession
-        link.stream:write_last(bytes)
-        bytes = self.core:output(link.number)
-      end
-      link.stream:drain(LAST_WORDS)
+local function close_now(self, link)
+  if not link.dropped and not self.ended and not self.handler:forked() then
+    self.core:close(0.1)
+    local bytes = self.core:output(link.number)
+    while bytes do -- what was asked before, then closeSession
+      link.stream:write_last(bytes)
+      bytes = self.core:output(link.number)
     end
-  end)
-  return guard
+    link.stream:drain(LAST_WORDS)
+  end
+end
+
+--- Closes the session without the event loop. The process must exit afterwards.
+function Driver:close_now()
+  local link = main_link(self)
+  if link and link.guard then
+    close_now(self, link)
+  end
 end
 
 -- Opens the link's stream. Returns true unless the link has failed or was dropped.
@@ -442,7 +445,8 @@ function Driver:open(link, not_before)
   end
   link.only_closes = self.handler:is_closing() and self.core:pending() == 0
   if connect(self, link) then
-    link.guard = new_guard(self, link)
+    -- Made after the socket: finalizers run in reverse order, so the socket still lives.
+    link.guard = finalizer(function() close_now(self, link) end)
     link.first_probe = self.detection and self.detection:opened()
     self.output = main_link(self).output
     serve(self, link)
