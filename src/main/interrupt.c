@@ -2,7 +2,6 @@
 
 #include "main/interrupt.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <lauxlib.h>
@@ -40,6 +39,10 @@ static atomic_llong defer_limit_ms;
 static int defer_pipe[2] = { -1, -1 };
 static const char *spared_chunks = "";
 static size_t spared_size;
+static long long grace_ms = GRACE_MS;
+/* Since the main thread last resumed a coroutine: how often that was found to block the loop, and
+ * how many of its next instructions raise. Each such error leaves one more pcall. */
+static int strikes, errors_due;
 
 static long long now_ms(void)
 {
@@ -55,10 +58,15 @@ static void hook(lua_State *L, lua_Debug *where)
         return;
     }
     long long now = now_ms();
-    if (now < atomic_load(&raise_at_ms)) return;
+    if (errors_due == 0 && now < atomic_load(&raise_at_ms)) {
+        if (lua_gethookcount(L) == 1) lua_sethook(L, hook, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+        return;
+    }
     lua_getinfo(L, "Sl", where);
     /* The library's own work has to be whole; who called it will be caught soon enough. */
     if (spared_size > 0 && strncmp(where->source, spared_chunks, spared_size) == 0) return;
+    if (errors_due == 0) errors_due = ++strikes > 2 ? strikes - 1 : 1;
+    if (--errors_due > 0) lua_sethook(L, hook, LUA_MASKCOUNT, 1);
     /* Whoever catches this gets a moment to clean up before it is raised again. */
     atomic_store(&raise_at_ms, now + GRACE_MS);
     lua_pushfstring(L, "%s:%d: interrupted", where->short_src, where->currentline);
@@ -225,17 +233,25 @@ bool zkl_interrupt_settle(void)
     return atomic_compare_exchange_strong(&first_signal, &first, 0);
 }
 
-void zkl_interrupt_begin(void)
+void zkl_interrupt_begin(long long limit_ms)
 {
-    /* No coroutine runs now; those that are resumed are watched from then on. */
-    assert(atomic_load(&running) == NULL);
+    /* Coroutines are watched when they are next resumed. */
+    grace_ms = limit_ms > 0 ? limit_ms : GRACE_MS;
     zkl_interrupt_turned();
     atomic_store(&armed, true);
 }
 
+bool zkl_interrupt_now(lua_State *L, int count)
+{
+    if (!atomic_load(&armed) || atomic_load(&running) != L) return false;
+    errors_due = count;
+    lua_sethook(L, hook, LUA_MASKCOUNT, 1);
+    return true;
+}
+
 void zkl_interrupt_turned(void)
 {
-    atomic_store(&raise_at_ms, now_ms() + GRACE_MS);
+    atomic_store(&raise_at_ms, now_ms() + grace_ms);
 }
 
 void zkl_interrupt_die(int signal)
@@ -262,6 +278,7 @@ static int resume(lua_State *L, lua_State *co, int argument_count)
     int status = lua_resume(co, L, argument_count, &result_count);
     atomic_store(&running, before);
     if (before != NULL && atomic_load(&armed)) watch(before);
+    if (before == NULL) strikes = errors_due = 0;
 
     if (status != LUA_OK && status != LUA_YIELD) {
         lua_xmove(co, L, 1);

@@ -43,8 +43,13 @@ int zkl_interrupt_signal(void);
  * and however many come, none ends the program. False when another signal asks for its end. */
 bool zkl_interrupt_settle(void);
 
-/* Begins to interrupt without a signal: at a program's end, tasks that ignore it. */
-void zkl_interrupt_begin(void);
+/* Begins to interrupt without a signal: at a program's end, tasks that ignore it. They may block
+ * the loop for `limit_ms`; 0 means as long as after a signal. */
+void zkl_interrupt_begin(long long limit_ms);
+
+/* Raises at the next `count` instructions of the running coroutine `L` outside the library, unless
+ * it waits first. Returns false, and does nothing, before interrupting has begun. */
+bool zkl_interrupt_now(lua_State *L, int count);
 
 /* The loop turns: nothing needs to be interrupted for the next moment. */
 void zkl_interrupt_turned(void);

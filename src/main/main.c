@@ -53,9 +53,14 @@ static int host_settle(lua_State *L)
 
 static int host_interrupt(lua_State *L)
 {
-    (void)L;
-    zkl_interrupt_begin();
+    zkl_interrupt_begin(luaL_optinteger(L, 1, 0));
     return 0;
+}
+
+static int host_interrupt_now(lua_State *L)
+{
+    lua_pushboolean(L, zkl_interrupt_now(L, (int)luaL_checkinteger(L, 1)));
+    return 1;
 }
 
 static int host_defer(lua_State *L)
@@ -97,6 +102,7 @@ static void push_host(lua_State *L)
         { "defer", host_defer },         /* these three defer SIGTERM: see interrupt.h */
         { "deferred_for", host_deferred_for },
         { "resume", host_resume },
+        { "interrupt_now", host_interrupt_now },
         { NULL, NULL },
     };
     luaL_newlib(L, functions);
