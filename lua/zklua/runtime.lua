@@ -23,6 +23,9 @@ local unpack = require("zklua.base.compat").unpack
 --- Waits that a task may begin in a row although all are ended from outside; see count_refused.
 local REFUSED_MAX = 1000
 
+--- After REFUSED_MAX calls of Runtime:break_spin, a task pauses for SPIN_PAUSE seconds in each SPIN_STEP further ones.
+local SPIN_STEP, SPIN_PAUSE = 100, 0.01
+
 --- Seconds that a host which ends waits for each session to be closed.
 local LAST_WORDS = 1
 
@@ -90,6 +93,7 @@ function M.new(options)
     private_count = 0,
     drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
+    on_spin = nil, -- see break_spin
     on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do
   }, Runtime)
@@ -206,6 +210,21 @@ local function stuck(what)
       .. "before or after it"))
 end
 
+--- Call it before a wait fails at once for a permanent reason, such as a closed client. A loop that ignores such
+--- failures would block the event loop, so that no session could close. Here it pauses now and then, unless the
+--- runtime's owner deals with it: then `on_spin(task)` returns true.
+function Runtime:break_spin()
+  local task = self.scheduler.waiting() and self:current()
+  if not task then
+    return
+  end
+  task.spins = (task.spins or 0) + 1
+  local excess = task.spins - REFUSED_MAX
+  if excess > 0 and excess % SPIN_STEP == 0 and not (self.on_spin and self.on_spin(task)) then
+    self.scheduler.sleep(SPIN_PAUSE)
+  end
+end
+
 -- A loop that does not look at what its waits return would go round for ever once they are ended
 -- from outside, and nobody else would come to anything.
 local function count_refused(waiter)
@@ -213,6 +232,7 @@ local function count_refused(waiter)
   local task = waiter.root
   task.refused = code and task.refused + 1 or 0
   if task.refused >= REFUSED_MAX then
+    task.runtime:break_spin() -- the loop may catch this error too
     wrong(("%s; %d consecutive waits returned this error: check the result of each wait"):format(message, task.refused))
   end
   return message, code

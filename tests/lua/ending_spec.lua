@@ -64,6 +64,17 @@ describe("a process that ends", function()
       zk.spawn(function() assert(c:get('/here')) zk.sleep(0.05) print('task') end)
       uv.run()
       print('loop')]], 0, "task\nloop\n" },
+    { "after c:close beside loops that ignore CLOSED", [[
+      local jobs, stream, live = c:queue('/jobs'), assert(c:watch('/none')), assert(c:live('/here'))
+      local changes, held = c:cache('/here'):changes(), assert(c:lock('/lock'):acquire())
+      for _, wait in ipairs({ function() jobs:take() end, function() stream:next() end, function() changes:next() end,
+        function() live:wait(function() end) end, function() held:sleep(60) end }) do
+        zk.spawn(function() while true do wait() end end)
+      end
+      zk.pause()
+      c:close()]] },
+    { "beside a cancelled loop that catches errors",
+      "zk.spawn(function() while true do pcall(zk.sleep, 60) end end):cancel() assert(c:get('/here'))" },
     { "after it has walked the loop's handles", "uv.walk(function() end)" },
     { "with more than one client",
       "d = assert(zk.connect(" .. "'SERVERS'" .. ")) assert(d:get('/'))" },
