@@ -74,6 +74,7 @@ function Client:names_below(path, options) end
 --- runtime.lua
 ---@class zklua.Runtime
 ---@field warned { keys: table<string, true>, count: integer }
+---@field break_spin fun(self: zklua.Runtime)
 ---@field cancel_tasks fun(self: zklua.Runtime, message: string): zklua.Task[]
 ---@field scheduler zklua.Scheduler
 ---@field servers string|nil
@@ -434,6 +435,8 @@ function Task:on_end(fn) end
 ---@field resumer fun(co: thread): thread|string|nil
 ---@field now fun(): number
 ---@field sleep fun(seconds: number)
+---@field spawn fun(fn: function, ...)
+---@field run_last fun()|nil
 ---@field daemon fun(fn: function, ...)
 ---@field background fun(fn: function, ...)|nil
 ---@field refresher zklua.Refresher|nil

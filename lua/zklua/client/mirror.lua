@@ -210,6 +210,7 @@ function Mirror:wait_change(seen, deadline, handle)
   end
   while self.revision == seen or self.ended and self.ended[2] == "CLOSED" do -- a close also drops an unseen change
     if self.ended then
+      self.runtime:break_spin()
       return nil, self.ended[1], self.ended[2]
     elseif self.refusal and self.revision == 0 then
       return nil, self.error, self.refusal

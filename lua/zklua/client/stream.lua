@@ -76,6 +76,7 @@ local function await(queue, deadline, what)
   while queue.head == queue.tail do
     if queue.closed then
       queue.event:set() -- for the next task that waits
+      runtime:break_spin()
       return nil, "CLOSED: " .. what .. " was closed", "CLOSED"
     end
     local woken, message, code = queue.event:wait_until(deadline)

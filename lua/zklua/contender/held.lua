@@ -271,6 +271,7 @@ function Held:sleep(seconds)
     end
     seconds = session.timeout * RECHECK -- until the lease is renewed or the hold is lost
   end
+  session.runtime:break_spin()
   return false, select(2, self:_gone())
 end
 

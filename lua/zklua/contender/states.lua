@@ -32,6 +32,7 @@ local function await(scope, self, timeout)
     if self._closed then
       return nil, scope.message, scope.code
     elseif state.ended and state.ended[2] == "CLOSED" then
+      state.runtime:break_spin()
       return nil, state.ended[1], "CLOSED"
     elseif self._revision ~= state.revision then
       local revision = state.revision

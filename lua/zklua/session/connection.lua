@@ -223,6 +223,7 @@ end
 function Connection:enter(op, path, deadline, fail_fast, is_plain_write, is_bound)
   local task, message, code = self.runtime:waiter(op)
   if self.closed then
+    self.runtime:break_spin()
     if self.closed_by == task.root then
       wrong(op .. ": the client is closed")
     end
