@@ -22,6 +22,7 @@ local refreshers = require "zklua.scheduler.uv_refresher"
 local waits_of = require "zklua.scheduler.waiting"
 
 local now, running = core.now, coroutine.running
+local run_loop = uv.run -- the executable later replaces it with a function that raises
 
 --- Seconds after which the clock is looked at again, however far the next deadline is: libuv's
 --- timers stand still while the machine is suspended, and deadlines do not.
@@ -54,7 +55,7 @@ local function nothing() end
 ---@param outer zklua.scheduler.uv.Outer|nil
 local function new(options, outer)
   core.survive_broken_pipes() -- luv's writes raise the signal
-  core.isolate_loop(uv.run)
+  core.isolate_loop(run_loop)
   options, outer = options or {}, outer or {}
   local scheduler = { stopped = false, switches_stacks = outer.switches_stacks }
   local waits -- what is ready and what waits, see waiting.lua
@@ -232,7 +233,7 @@ local function new(options, outer)
     scheduler.stopped = true
     local turns = 0
     repeat
-      uv.run("nowait")
+      run_loop("nowait")
       turns = turns + 1
     until not scheduler.is_closing() or turns == LAST_TURNS
   end
@@ -299,7 +300,7 @@ local function new(options, outer)
   --- whether there are coroutines that have not ended.
   function scheduler.visit()
     keep(1) -- a loop that nothing keeps alive does not even poll
-    uv.run("nowait")
+    run_loop("nowait")
     keep(-1)
     turn() -- which may take its time: tasks can wait for the outer loop
     keep(1)
@@ -315,7 +316,7 @@ local function new(options, outer)
       outer.turn(0)
     else
       turn()
-      uv.run("nowait")
+      run_loop("nowait")
     end
     if last then
       leave()
@@ -338,7 +339,7 @@ local function new(options, outer)
       end
       if event.waiter and not last and not outer.turn then
         pumping = true
-        uv.run("once")
+        run_loop("once")
         pumping = false
         note_turn()
       end
@@ -355,7 +356,7 @@ local function new(options, outer)
     -- The program may end here, and luv frees a handle that is still closing when its state ends,
     -- before the loop has let go of it.
     if closing > 0 then
-      uv.run("nowait")
+      run_loop("nowait")
     end
     keep(-1)
   end
@@ -384,7 +385,7 @@ local function new(options, outer)
       if scheduler._avoids_loop then
         scheduler._read_sockets()
       else
-        uv.run("nowait")
+        run_loop("nowait")
       end
       waits.polled()
       waits.expire(now())
@@ -408,7 +409,7 @@ local function new(options, outer)
     keep(1)
     local ok, result = pcall(poll_for_daemons) -- the interpreter raises an error at Ctrl-C
     if closing > 0 and not scheduler._avoids_loop then
-      uv.run("nowait")
+      run_loop("nowait")
     end
     keep(-1)
     refresher.is_refreshing, scheduler._avoids_loop = false, false

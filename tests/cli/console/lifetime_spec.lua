@@ -42,6 +42,12 @@ describe("the interactive console #once", function()
     program.run({ "rm", "-r", folder })
   end)
 
+  it("refuses uv.run, and closes and quits beside a task that ignores CLOSED", function()
+    assert.matches("already runs the event loop", enter('require("luv").run()'))
+    enter('jobs = c:queue("/jobs") zk.spawn(function() while true do pcall(jobs.take, jobs) end end)')
+    press("close\n", "closed[^\n]*> $")
+  end)
+
   -- Returns what the code prints. The console also shows the results of calls, so `print` marks its lines.
   local function type_example(code)
     enter('function print(...) _G.print("printed", ...) end')

@@ -3,7 +3,7 @@
 --- held is free at once.
 ---
 --- `host` is what the executable knows: `version`, `wake_fd`, and the functions of src/main/main.c:
---- `signal` (the first one's number, or nil), `interrupt` and `turned`.
+--- `signal` (the first one's number, or nil), `interrupt`, `interrupt_now` and `turned`.
 local api_variable = require "zklua.base.api_variable"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
@@ -24,6 +24,8 @@ local runner = {}
 local CLOSE_TIMEOUT = 5
 --- How long it stays for its other tasks to clean up.
 local TASKS_TIMEOUT = 5
+--- Milliseconds for which another task may block the event loop while os.exit closes the sessions.
+local EXIT_BLOCK_MS = 2000
 
 local unpack = require("zklua.base.compat").unpack
 
@@ -154,6 +156,9 @@ local function new_run(host, plan, auth)
     end,
   })
   self.runtime.typed = plan.code
+  self.runtime.on_spin = function(task)
+    return self:interrupt_spin(task)
+  end
   self.runtime.scheduler.sigterm = function(on_signal)
     return require("zklua.cli.runner.sigterm")(host, self.runtime.scheduler, on_signal)
   end
@@ -194,6 +199,17 @@ function Run:tell_local(directory)
   end
 end
 
+-- While the program ends, interrupts a task that ignores the failures of its waits, through one more pcall each time.
+-- Returns false if the task is to pause instead. A line of the console keeps running, so that Ctrl-C can interrupt it.
+function Run:interrupt_spin(task)
+  local depth = (task.interruptions or 0) + 1
+  if not self.host.interrupt_now(depth) then
+    return self.plan.action == "console" and task.name == "line"
+  end
+  task.interruptions = depth
+  return true
+end
+
 -- From now on the executable is told of each turn of the loop, and interrupts what stops it.
 function Run:insist()
   self.runtime.scheduler.at_each_turn(self.host.turned)
@@ -229,22 +245,57 @@ function Run:watch_signals()
   end)
 end
 
+local function is_exit_status(status)
+  return status == nil or type(status) == "boolean" or pcall(string.format, "%d", status)
+end
+
+-- Suspends the caller for good if os.exit has been called, so that only that call decides the exit status.
+function Run:stop_if_exiting()
+  if self.exit_status ~= nil then
+    self.runtime.scheduler.event():wait()
+  end
+end
+
 -- os.exit ends the program where it stands, but not its sessions behind its back. Lua is closed,
 -- for who wants that, where it can be: not in the loop, unless nothing is being closed there.
 function Run:replace_exit()
-  local exit, scheduler = os.exit, self.runtime.scheduler
+  local exit, runtime, scheduler = os.exit, self.runtime, self.runtime.scheduler
   os.exit = function(status, close)
-    local mode = scheduler.waiting()
-    if mode then
-      self.runtime:current().is_exiting = true
+    if not is_exit_status(status) then
+      error("bad argument #1 to 'exit' (boolean or integer expected)", 2)
+    end
+    local mode = not scheduler.stopped and scheduler.waiting()
+    local task = mode and runtime:current()
+    if task then
+      task.is_exiting = true
+      self:stop_if_exiting()
+    end
+    if self.exit_status == nil then
+      self.exit_status = status == nil or status
+    end
+    if task then
+      self.host.interrupt(EXIT_BLOCK_MS)
+      self:insist()
       self:close()
     end
     if close and mode == "park" then
       scheduler.finish(function()
-        exit(status, true)
+        exit(self.exit_status, true)
       end)
     end
-    exit(status, close and not scheduler.is_closing())
+    close = close and not scheduler.is_closing()
+    for connection in pairs(close and {} or runtime.connections) do -- left if this place cannot wait
+      connection.session.driver:close_now()
+    end
+    exit(self.exit_status, close)
+  end
+end
+
+-- The program is a task inside the event loop. libuv is not reentrant, and would wait for that very task.
+local function refuse_uv_run()
+  uv.run = function()
+    error("uv.run cannot be called here, because the zklua executable already runs the event loop: wait with "
+      .. "task:wait, zk.sleep or zk.pause instead", 2)
   end
 end
 
@@ -271,12 +322,20 @@ function Run:end_tasks()
   end
 end
 
+-- Closes the sessions once, in a task of its own: the caller may be cancelled, or suspended under a hold.
 function Run:close()
-  self.closing = true
-  -- What goes wrong here must not hide how the program ended.
-  local ok, message = pcall(self.runtime.close, self.runtime, CLOSE_TIMEOUT)
-  if not ok then
-    complain("cannot close sessions: " .. describe(message))
+  local runtime = self.runtime
+  self.closing = self.closing or runtime:daemon(function()
+    -- What goes wrong here must not hide how the program ended.
+    local ok, message = pcall(runtime.close, runtime, CLOSE_TIMEOUT)
+    if not ok then
+      complain("cannot close sessions: " .. describe(message))
+    end
+  end)
+  if not self.closing:done() then
+    local closed = runtime.scheduler.event()
+    self.closing:on_end(function() closed:set() end)
+    closed:wait()
   end
 end
 
@@ -306,6 +365,7 @@ function Run:program(program, arguments)
   self.main = self.runtime:spawn(function()
     refuse_yield()
     succeeded, status = xpcall(program, remember, unpack(arguments))
+    self:stop_if_exiting()
   end)
   self.main.name = "main"
   if self.plan.action ~= "console" then -- which has its own idea of Ctrl-C
@@ -383,6 +443,7 @@ local function run(host, plan)
   end
   rawset(_G, "require", require("zklua.cli.runner.require")(self.runtime))
   self:replace_exit()
+  refuse_uv_run()
   collectgarbage("restart") -- the executable has stopped it: nothing that was loaded is garbage
   if plan.action == "verb" or plan.action == "console" then
     local _, failure, trace, result = self:program(program, { self.runtime, plan, host })
@@ -392,6 +453,7 @@ local function run(host, plan)
   end
   self:end_tasks()
   self:close()
+  self:stop_if_exiting()
   self.runtime.scheduler.stop()
   return status == statuses.SUCCESS and self.failed and statuses.FAILURE or status
 end
