@@ -35,7 +35,7 @@ local NOT_QUICK = {
   { "cli/main", "path_spelling playground runner server signals start_faults suggestions zk_server zk_server_env" },
   { "cli/main", "zoo_cfg zoo_cfg_keys" },
   { "cli/page", "door held live node rules run servers start" },
-  { "cli/runner", "drain" },
+  { "cli/runner", "drain exit" },
   { "cli/shell", "wildcard" },
   { "cli/trees", "growth once_jobs" },
   { "cli/verbs", "doctor doctor_start dump_files elect held history hold hold_container hold_options hold_processes" },
