@@ -147,7 +147,8 @@ local zk = {}
 --- such as `c:close`. A write in flight may have been applied.
 ---
 --- The 1,000th consecutive wait that starts after the cancellation raises an error, so that a loop that ignores the
---- failures does not spin forever.
+--- failures does not spin forever. A loop that catches this error, or ignores the failures of a closed client, pauses
+--- now and then, so that other tasks run and sessions can close.
 ---
 --- ### Lifetimes and garbage collection
 ---
@@ -190,7 +191,8 @@ local zk = {}
 --- `jit` and `_TARANTOOL`, in ways that raise no error.
 ---
 --- Before a script starts, the executable sets `arg`, and replaces `require`, `os.exit` and functions of `coroutine`.
---- It does not define `zk` or `c` for a script: write `local zk = require "zklua"`.
+--- It does not define `zk` or `c` for a script: write `local zk = require "zklua"`. It runs the event loop itself, so
+--- luv's `uv.run` raises an error.
 ---
 --- ### Forked processes
 ---
@@ -358,12 +360,7 @@ local zk = {}
 ---
 --- The error of a `zk.spawn` *task* belongs to no client, and neither do some warnings, such as that of an exceeded
 --- *drain* limit. Such a message goes to the `on_error` or `log` of every open client. A function that several clients
---- share is called once.
----
---- The message can also go to standard error, mainly in these cases:
----
---- * No client is open, or an open client has no such function.
---- * One of the functions raises an error, or is still waiting when the program ends.
+--- share is called once. The message also goes to standard error, at once.
 ---
 --- ### Exit status after a task fails
 ---
@@ -372,8 +369,8 @@ local zk = {}
 ---
 --- ### Waits and errors inside log and on_error
 ---
---- Both functions may wait. The exception is a warning that the event loop is not running, as after a fork: `log`
---- cannot wait then.
+--- Both functions may wait. The message then also goes to standard error, at once, because the program may end first.
+--- `log` cannot wait during a warning that the event loop is not running, as after a fork.
 ---
 --- An error that either function raises goes only to standard error. But if `on_error` raises an error while it handles
 --- a job of `queue:each` or `tasks:work`, that call raises the error.
@@ -394,7 +391,7 @@ local zk = {}
 --- nginx's error log takes the place of standard error. It also gets "info" messages, at nginx's level `info`.
 --- It has no buffer, so a blocked log can block the worker.
 ---
---- Some messages always go to the error log, even with `log`: failures of timers, name lookups and `balance`, sessions
+--- Some messages go only to the error log, even with `log`: failures of timers, name lookups and `balance`, sessions
 --- that are left at exit, and the recovery of `cache_file`.
 
 -- Defaults ------------------------------------------------------------------------------------
@@ -843,6 +840,9 @@ function zk.connect(servers, options) end
 --- * Another Lua interpreter exits without resuming them.
 ---
 --- If you run the event loop yourself, unfinished tasks keep the loop running.
+---
+--- In the executable, `os.exit` cancels no task. The others run until the sessions are closed, and one that computes
+--- for 2 s is interrupted. The first call sets the exit status.
 ---
 --- #### Errors in tasks
 ---
@@ -2310,7 +2310,8 @@ function Client:read_many(list, options) end
 ---
 --- The zklua executable closes the clients that a script leaves open, and waits at most 5 s for that. In other
 --- programs, a client that is still open when the Lua state is closed waits at most 0.2 s for its server to close the
---- session, and does not reconnect. A DNS lookup that hangs does not delay the exit.
+--- session, and does not reconnect. The same applies to the executable's `os.exit` where nothing can wait, as in a luv
+--- callback. A DNS lookup that hangs does not delay the exit.
 ---
 --- In `lua5.4` and `luajit`, `os.exit` closes the Lua state only if its second argument is `true`. Ctrl-C there makes
 --- the main program's wait fail with CANCELLED.
