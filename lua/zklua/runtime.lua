@@ -5,6 +5,7 @@ local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
 local finalizer = require "zklua.base.finalizer"
+local in_finalizer = require "zklua.base.in_finalizer"
 local in_order = require "zklua.base.in_order"
 local library_source = require "zklua.base.library_source"
 local log = require "zklua.base.log"
@@ -327,6 +328,27 @@ function Runtime:waiter(what)
     return task, count_refused(task)
   end
   return task
+end
+
+-- Names a place where a wait is possible, but does harm: a finalizer may have interrupted the library itself.
+local function unsafe_place(self)
+  local in_transaction = self.scheduler.in_transaction
+  return in_finalizer() and "a finalizer: start a task with zk.spawn"
+    or in_transaction and in_transaction() and "a transaction: commit it first"
+end
+
+--- Whether the running code can wait. Where it cannot, a call that ends a hold leaves its requests to the background.
+function Runtime:can_wait()
+  return not unsafe_place(self) and self.scheduler.waiting() ~= nil and self:current() ~= nil
+end
+
+--- Raises unless the running code can wait. A call that ends a hold and needs the server's answer begins with this.
+function Runtime:must_wait(what)
+  local place = unsafe_place(self)
+  if place then
+    wrong(("%s cannot wait inside %s"):format(what, place))
+  end
+  find_waiter(self, what)
 end
 
 --- The host has ended a coroutine of its own, perhaps in the middle of a wait: nothing of it cleans

@@ -109,6 +109,12 @@ function Runtime:pause() end
 ---@return zklua.Task|nil
 function Runtime:current() end
 
+---@return boolean
+function Runtime:can_wait() end
+
+---@param what string
+function Runtime:must_wait(what) end
+
 ---@return zklua.Lease[]
 function Runtime:leases() end
 
