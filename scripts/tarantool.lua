@@ -23,6 +23,10 @@ local function notice_cancellation()
   if task then task:cancel("CANCELLED: the fiber was cancelled") end
 end
 
+local function in_transaction()
+  return type(box.cfg) == "table" and box.is_in_txn()
+end
+
 ---@param cond any  a fiber.cond
 local function wait(cond)
   if not is_stopped then pcall(cond.wait, cond) end
@@ -63,7 +67,7 @@ local function new_scheduler(options)
 
   -- A task that waits inside a transaction keeps its fiber, or box.commit would miss the rollback.
   local function run_task(co)
-    while select(2, coroutine.resume(co)) == WAIT and type(box.cfg) == "table" and box.is_in_txn() do
+    while select(2, coroutine.resume(co)) == WAIT and in_transaction() do
       outer.park(co)
     end
     outer.changed()
@@ -80,6 +84,7 @@ local function new_scheduler(options)
 
   scheduler = schedulers.new(options, outer)
   scheduler.sigterm = nil -- Tarantool handles the signal
+  scheduler.in_transaction = in_transaction
   local function run_loop()
     while true do
       local seconds = scheduler.visit() or 60

@@ -163,6 +163,20 @@ describe("a process that ends", function()
     forget()
   end)
 
+  it("runs its loop until a close in a callback has finished", function()
+    local result = run([[
+      local timer = uv.new_timer()
+      timer:start(1, 0, function()
+        timer:close()
+        print(c:close())
+      end)
+      uv.run()
+      print((c:state()))
+      os.exit(0)]])
+    assert.equal("true\nclosed\n", result.stdout)
+    assert.is_true(closed_at_once())
+  end)
+
   it("keeps to its own session after a fork", function()
     local result = run([[
       local host = require('zklua_testing').host

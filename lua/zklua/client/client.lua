@@ -343,15 +343,8 @@ function Client:close(timeout)
   return self.connection.is_hosts or self.connection:close(timeout)
 end
 
---- The end of its scope. A coroutine that has failed, or is closed, leaves its scopes where nothing
---- can wait: then the session ends without anybody waiting for it.
 function Client:__close()
-  local connection = self.connection
-  if self.runtime.scheduler.waiting() then
-    connection:close()
-  elseif not connection.closed then
-    connection:close_soon(connection.timeout)
-  end
+  self.connection:close()
 end
 
 function Client:__tostring()

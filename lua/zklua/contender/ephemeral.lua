@@ -270,8 +270,11 @@ end
 
 local function sweep(client, node)
   while node.session.alive and not client:is_closed() do
-    local ok, _, code = delete_all(client, node, FOREVER)
+    local ok, message, code = delete_all(client, node, FOREVER)
     if ok or not tried_again(code) then
+      if code == "NOAUTH" and node.path then -- no caller gets this error
+        client.connection:log("warning", ("%s stays until the session ends: %s"):format(node.path, message))
+      end
       return parents.child_deleted(client, node.parent)
     end
     retry.pause(client)
@@ -288,8 +291,7 @@ function ephemeral.sweep(client, node)
   client.runtime:daemon(sweep, client, node)
 end
 
---- Takes the node away. Returns when it is gone, or soon when that cannot be done at once; then
---- the session goes on trying.
+--- Deletes the node. If the server is slow or the caller cannot wait, the deletion continues in the background.
 ---@param node zklua.Ephemeral
 ---@return true|nil, string|nil, string|nil  nil: it cannot be deleted at all (NOAUTH)
 function ephemeral.remove(client, node)
@@ -297,7 +299,7 @@ function ephemeral.remove(client, node)
   local session = node.session
   if client:is_closed() then
     return true
-  elseif session:is_responsive() then
+  elseif session:is_responsive() and client.runtime:can_wait() then
     local _, ok, message, code = client.runtime:shield(delete_all, client, node, PATIENCE)
     if ok or not session.alive then
       parents.child_deleted(client, node.parent)

@@ -222,7 +222,7 @@ local function renew_after_block(held)
   local session = held._node.session
   local plan, runtime = has_work(held) and session.alive and session.core:lease_plan(0), session.runtime
   if not plan or runtime:now() >= plan.renewed + plan.timeout or session.connection.options.max_block
-    or not (runtime.scheduler.waiting() and runtime:current()) then
+    or not runtime:can_wait() then
     return false
   end
   runtime:waiter("valid") -- holds back

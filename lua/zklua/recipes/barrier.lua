@@ -80,6 +80,7 @@ function Barrier:leave(options)
   if not ours then
     wrong("this barrier object has not entered: call enter first")
   end
+  self._client.runtime:must_wait("barrier:leave")
   self._round = nil
   return ours:leave(deadline)
 end

@@ -191,7 +191,7 @@ local function held_of(self)
     end
   end
   local runtime, deadline, fail_fast = client.runtime, client.connection:limits()
-  if runtime.scheduler.waiting() and runtime:current() and (node.session.connected or not fail_fast) then
+  if runtime:can_wait() and (node.session.connected or not fail_fast) then
     node_watch.await_first_read(self._held, deadline)
   end
   return self._held

@@ -317,13 +317,13 @@ function Member:_stop()
   end
 end
 
---- Deletes the node and stops recreating it. Without a connection, the deletion follows in the background.
+--- Deletes the node and stops recreating it. If it cannot wait for the server, the deletion follows in the background.
 ---@return true|nil, string|nil message, string|nil code
 function Member:close()
   self:_stop()
   local client, removal = self._client, self._removal
   self._removal = nil
-  if removal and not client:is_closed() and client:present_session():is_responsive() then
+  if removal and not client:is_closed() and client:present_session():is_responsive() and client.runtime:can_wait() then
     local _, has_ended, ok, message, code = client.runtime:shield(removal.wait, removal, PATIENCE)
     if has_ended and not ok then
       return nil, message, code

@@ -50,6 +50,7 @@ function WriteHeld:downgrade()
   if not readers then
     return true -- it reads already
   end
+  client.runtime:must_wait("held:downgrade")
   local id, suffix = dialects.new_name(readers.words, "read")
   local _, _, prefix = dialects.shape(old.name)
   local number = old.name:sub(#prefix + 1)

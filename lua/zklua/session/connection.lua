@@ -514,7 +514,20 @@ function Connection:close_soon(timeout)
   end
 end
 
---- Ends the session; true. Waits at most `timeout` seconds, cancelled or not.
+local function await_end(self, task)
+  self.closing = task
+  tasks.enter(tasks.scope(task, { barrier = true }), function()
+    while not self.session.over do
+      task:park(nil)
+    end
+  end)
+  self.closing = nil
+  if self.state ~= "closed" then
+    set_state(self, "closed", "close") -- it had expired before, or while it was closed
+  end
+end
+
+--- Ends the session; true. Waits at most `timeout` seconds, cancelled or not, or not at all where nothing can.
 function Connection:close(timeout)
   if self.closed then
     return true
@@ -523,6 +536,11 @@ function Connection:close(timeout)
     wrong("this session belongs to the parent process; connect again after fork")
   end
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
+  if not self.runtime:can_wait() then
+    self.runtime:spawn(function() await_end(self, self.runtime:current()) end) -- it keeps the loop running
+    self:close_soon(timeout)
+    return true
+  end
   local task = self.runtime:waiter("close")
   local before_close = self.before_close -- set by contender/parents.lua
   if before_close then
@@ -536,16 +554,7 @@ function Connection:close(timeout)
   local deadline = self.runtime:now() + timeout
   self.closed_by = task.root
   self:close_soon(timeout)
-  self.closing = task
-  tasks.enter(tasks.scope(task, { barrier = true }), function()
-    while not self.session.over do
-      task:park(nil)
-    end
-  end)
-  self.closing = nil
-  if self.state ~= "closed" then
-    set_state(self, "closed", "close") -- it had expired before, or while it was closed
-  end
+  await_end(self, task)
   if after_close then
     after_close(deadline)
   end

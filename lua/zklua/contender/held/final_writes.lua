@@ -37,6 +37,7 @@ local function wait(scope, held, leases, task, limit)
 end
 
 --- Returns the results of `fn(...)`; or nil, message and TIMEOUT, CANCELLED or LOST if it continues in the background.
+--- A caller that cannot wait gets true at once.
 ---@param held zklua.Held
 ---@param limit number|zklua.Flag|nil  seconds to wait, or a flag that ends the wait; default: no limit
 ---@param fn function  must return when the hold's session ends
@@ -44,11 +45,14 @@ end
 ---@return any, string|nil message, string|nil code
 return function(held, limit, fn, ...)
   local runtime = held._client.runtime
-  local leases = runtime:waiter("bookkeeping"):leases()
+  local leases = runtime:can_wait() and runtime:waiter("bookkeeping"):leases()
   held._depth, held._pending_writes = held._depth + 1, (held._pending_writes or 0) + 1
   local task = runtime:daemon(function(...)
     return dropped(held, pcall(fn, ...))
   end, ...)
+  if not leases then
+    return true
+  end
   local _, has_ended, ok, result, message, code = runtime:shield(runtime.scope, runtime, wait, held, leases, task,
     limit)
   if not has_ended then

@@ -199,7 +199,7 @@ local function check_with(held, options, fn)
 end
 
 --- `held:with`: runs `fn` under a hold that the program has acquired. It releases the hold even if `fn` cannot start,
---- since the program may have kept no reference to it.
+--- since the program may have kept no reference to it. Where nothing can wait, it cannot just have been acquired.
 ---@param held zklua.Held
 ---@param options any
 ---@param fn any
@@ -212,6 +212,7 @@ function M.with_held(held, options, fn)
   if held._scoped and not is_released then -- it would be released under the other's work
     wrong(("%s already belongs to a function or multilock that will release it: call fn directly"):format(held:_name()))
   end
+  held._client.runtime:must_wait("held:with")
   local is_valid, grace, deadline, message, code = pcall(check_with, held, options, fn)
   if not is_valid or code then
     reentry.release_once(held)

@@ -143,9 +143,19 @@ function Item:_unpack()
   return nil, message, code ~= "LOST" and code or nil
 end
 
+-- The success of `done` and `fail` is certain, so they cannot continue in the background.
+---@param item zklua.QueueItem
+---@param what string
+local function prepare_to_finish(item, what)
+  if not item._over then
+    item._client.runtime:must_wait(what)
+  end
+end
+
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
+  prepare_to_finish(self, "item:done")
   return acknowledge.conclude(self, {})
 end
 
@@ -156,9 +166,9 @@ function Item:release(options)
   local delay = unleased_items.delay_of(self, options)
   local is_held = not (self._over or self._released)
   if is_held and delay then
+    ephemeral.untie(self._node) -- the writes continue after a host's request has ended
     local _, message, code = final_writes(self, PATIENCE, delayed_retry, self, delay)
     if code then -- a crash could still lose the delay
-      ephemeral.untie(self._node) -- that continues after a host's request has ended
       Held.release(self)
       return nil, message .. "; the delay is not stored yet, and the client keeps trying", code
     elseif self._over == "lost" then
@@ -191,6 +201,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
+  prepare_to_finish(self, "item:fail")
   return aside.fit(reason, function(text)
     return acknowledge.conclude(self, { needs_proof = true, needs_acl = true, more = function(transaction)
       return aside.add(transaction, self, text, { deadline = self._client:never() })

@@ -84,6 +84,7 @@ function UnleasedItem:release(options)
     return true
   end
   return finish_taken(self, function(place, client)
+    client.runtime:must_wait("item:release")
     local prefix = items.split(place.layout, self._path) --[[@as string]]
     local due, why, failure = nil, "its dialect cannot store one", nil ---@type number|nil, any, string|nil
     if delay and items.with_due(place.layout, paths.name(prefix)) then
@@ -118,6 +119,10 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function UnleasedItem:retry(options)
   check.value(self.data, "string", "item.data")
+  if not self._over then
+    local client = self._client ---@type zklua.Client
+    client.runtime:must_wait("item:retry")
+  end
   self._data = items.pack(self._place.layout, self.data)
   return self:release(options)
 end
@@ -127,6 +132,7 @@ end
 function UnleasedItem:fail(reason)
   check.value(reason, "string", "reason")
   return finish_taken(self, function(place, client)
+    client.runtime:must_wait("item:fail")
     local function add()
       return aside.fit(reason, function(text)
         local transaction, message, code = aside.add(client:transaction(), self, text, client:limits())

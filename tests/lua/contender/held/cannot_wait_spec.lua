@@ -1,0 +1,54 @@
+-- Where nothing can wait, a call that ends a hold completes in the background, or raises and changes nothing.
+-- interop/resty/holds_spec.lua has nginx's phases, and interop/hosts/tarantool_cases.lua has transactions.
+local endings = require("support.endings")
+local in_finalizer = require("zklua.base.in_finalizer")
+local patience = require("support.patience")
+local uv = require("luv")
+local zk = require("zklua")
+
+describe("a call that ends a hold", function()
+  local function check(place)
+    local server = zk.server()
+    local failures = endings.failures(zk, function() return server:client() end, "/a", place)
+    server:close()
+    assert.equal("", failures)
+  end
+
+  for name, place in pairs(endings.PLACES) do
+    it("works in a task's " .. name, patience.test(function() check(place) end))
+  end
+
+  it("works in a finalizer of the main thread", function()
+    check(endings.PLACES.finalizer)
+  end)
+
+  it("works in a callback of luv", function()
+    check(function(fn)
+      local timer, has_run = uv.new_timer(), zk.flag()
+      timer:start(0, 0, function()
+        timer:close()
+        fn()
+        has_run:set()
+      end)
+      has_run:wait()
+    end)
+  end)
+
+  it("tells a finalizer from a stopped collector", function()
+    local inside
+    endings.PLACES.finalizer(function() inside = in_finalizer() end)
+    collectgarbage("stop")
+    local outside = in_finalizer()
+    collectgarbage("restart")
+    assert.same({ true, false }, { inside, outside })
+  end)
+
+  it("logs a refusal that comes in the background", patience.test(function()
+    local logged = zk.channel()
+    local c = zk.server():client({ log = function(level, text) return level == "warning" and logged:put(text) end })
+    local held = assert(c:lock("/l"):acquire())
+    assert(c:set_acl("/l", { zk.acl.world("r") }))
+    endings.PLACES.gsub(function() assert(held:release()) end)
+    assert.matches("^/l/%S+ stays until the session ends: NOAUTH", (logged:take(30)))
+  end))
+end)
