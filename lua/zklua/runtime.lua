@@ -247,6 +247,7 @@ local function adopt(self, co)
   if visitor and not task then
     task = tasks.new(self, "a host coroutine")
     task.is_hosts, task.background = true, true
+    task.visitor = self.scheduler.notice_end and visitor -- elsewhere it would keep its weak key alive
     self.tasks[visitor] = task
   end
   return task
