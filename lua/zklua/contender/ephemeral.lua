@@ -93,12 +93,27 @@ end
 ---@field waiter zklua.Waiter|nil
 ---@field acl_reply zklua.AclReply|nil  of a claim's item: see recipes/queue/claim.lua
 ---@field untie function|nil  see ephemeral.tie
+---@field visitor table|nil  of the request that it is tied to
+---@field held zklua.Held|nil  its hold, if it is tied
+---@field is_orphan boolean|nil  its request has ended without releasing it
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 ---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent
 
---- Takes the node away when the host ends the coroutine that runs here, which cannot do it itself.
+local function orphan(client, node)
+  node.is_orphan = true
+  if node.held then
+    node.held:_orphan()
+  else
+    ephemeral.sweep(client, node)
+  end
+end
+
+--- Deletes the node, and ends its hold, when the host ends the coroutine that runs here, which cannot do that itself.
 function ephemeral.tie(client, node)
-  node.untie = client.runtime:if_gone(ephemeral.sweep, client, node)
+  local untie = client.runtime:if_gone(orphan, client, node)
+  if untie then
+    node.untie, node.visitor = untie, client.runtime:current().visitor
+  end
 end
 
 --- It was handed on, or has gone.

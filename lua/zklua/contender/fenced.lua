@@ -72,6 +72,7 @@ end
 
 function Guarded:commit(given)
   local held, guards = self._held, self._held:_guarding()
+  held:_check_request()
   local options, failure, why = prepare(self, given)
   if why then
     return nil, failure, why

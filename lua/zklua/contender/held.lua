@@ -120,6 +120,22 @@ function Held:_lose_because(reason)
   self:_lose(self:_loss_message(reason))
 end
 
+--- Ends it because its host has ended the coroutine that acquired it: see ephemeral.tie.
+function Held:_orphan()
+  self:_lose_because(reasons.ORPHANED)
+  if not self._node.delete then -- `_lose` deletes a pair
+    ephemeral.sweep(self._client, self._node)
+  end
+end
+
+--- Loses it now if its request has ended, or a timer that starts at once would still find it held.
+function Held:_check_request()
+  local visitor = self._node.visitor
+  if visitor then
+    self._client.runtime.scheduler.notice_end(visitor)
+  end
+end
+
 --- Stops all work under the hold, and keeps its node until it is released.
 function Held:_lapse()
   if not self._over then
@@ -180,8 +196,11 @@ function Held.new(client, node, of, options)
   held._off = node.session:on_end(function()
     held:_lose_because(SESSION_ENDED)
   end, true)
-  if not node.session.alive then
-    held:_lose_because(SESSION_ENDED)
+  if node.untie then
+    node.held = held
+  end
+  if not node.session.alive or node.is_orphan then
+    held:_lose_because(node.is_orphan and reasons.ORPHANED or SESSION_ENDED)
   elseif not (options and options.unwatched) then
     node_watch.follow_soon(held, options and options.watch_after)
   end
@@ -234,6 +253,7 @@ function Held:valid(options)
   if options ~= nil then
     check.options(options, VALID)
   end
+  self:_check_request()
   if self._over or self.lost.reason then
     return false
   elseif not (self:_has_lease() or renew_after_block(self)) then
@@ -244,6 +264,7 @@ function Held:valid(options)
 end
 
 function Held:valid_until()
+  self:_check_request()
   return self._over and 0 or self:_lease_end(), self._node.session.timeout
 end
 
@@ -262,6 +283,7 @@ function Held:sleep(seconds)
   local session = self._node.session
   while not (self._over or self.lost.reason) do
     local lost, message, code = self.lost:wait(seconds)
+    self:_check_request()
     if self.lost.reason then
       break
     elseif lost == nil then
@@ -280,7 +302,7 @@ end
 ---@param of table  as of `Held.new`
 function Held:_move(node, of)
   local old = self._node
-  self._node, self._of = node, of
+  self._node, self._of, node.held = node, of, self
   return ephemeral.remove(self._client, old)
 end
 
@@ -300,7 +322,12 @@ end
 
 -- Counts one release, and deletes the node after the last.
 function Held:_drop()
-  if self._over then
+  self:_check_request()
+  if self._node.is_orphan then -- the program has worked without it, and may not check this result
+    local message = self:_loss_message(reasons.ORPHANED)
+    self._client.connection:log("warning", message)
+    return nil, message, "LOST"
+  elseif self._over then
     return true -- lost, or released before; with the session its node is gone too
   end
   self._depth = self._depth - 1

@@ -13,8 +13,8 @@ local M = {}
 ---@return zklua.HeldTogether
 function M.new(client, parts, of)
   local last = parts[#parts]
-  local held = Held.new(client, { session = last._node.session, token = last.token }, of,
-    { meta = together_meta, unwatched = true })
+  local held = Held.new(client, { session = last._node.session, token = last.token, visitor = last._node.visitor },
+    of, { meta = together_meta, unwatched = true })
   held._parts, held.parts = parts, table.move(parts, 1, #parts, 1, {}) -- the program may modify its list
   for _, part in ipairs(parts) do
     part._scoped = true -- see held/reentry.lua

@@ -164,7 +164,9 @@ function Election:resign()
     scope:cancel("CANCELLED: resigned from " .. self._seats.path, "CANCELLED")
   end
   for _, term in ipairs(in_order(self._terms)) do
-    term:release()
+    if not term._over then
+      term:release()
+    end
   end
   return true
 end

@@ -135,6 +135,13 @@ function M.attach(scheduler)
     end
   end
 
+  --- Does not wait for the next look. The log phase runs just after the request's end, and still belongs to it.
+  function scheduler.notice_end(visitor)
+    if lives.ended(visitor.life) and ngx.get_phase() ~= "log" then
+      scheduler.on_gone(visitor)
+    end
+  end
+
   --- What stands for the life of a coroutine that nginx has made; nil for one of the scheduler's own.
   function scheduler.visitor(co)
     if scheduler.is_own(co) or co == looker then

@@ -8,7 +8,9 @@
 ---@return any ...
 local function dropped(held, ...)
   held._pending_writes = held._pending_writes - 1
-  held:_drop()
+  if not held._over then
+    held:_drop()
+  end
   return ...
 end
 

@@ -52,6 +52,7 @@ end
 ---@param deadline number|nil
 ---@return table|nil
 local function await_start(held, grace, deadline)
+  held:_check_request()
   local _, message, code = node_watch.await_first_read(held, deadline)
   if grace and not code then
     local margin = graces.margins(grace, held._node.session.timeout)

@@ -365,7 +365,7 @@ function Consumer:take(id, closed, deadline, answered, needs_acl)
     off_gone()
   end
   if take.item then
-    take.item._node.untie = runtime:if_gone(take.item._abandon, take.item)
+    take.item:_tie()
     return take.item
   end
   self.fault = take.name and { name = take.name, message = take.message }

@@ -11,6 +11,7 @@ local ephemeral = require "zklua.contender.ephemeral"
 local faulty_items = require "zklua.recipes.queue.worker.faulty_items"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
+local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local unleased_items = require "zklua.recipes.queue.unleased_item"
 
@@ -83,6 +84,17 @@ function Item:_lose(message)
   end
 end
 
+--- Ties the item to the host's request that runs here.
+function Item:_tie()
+  self._node.held = self
+  ephemeral.tie(self._client, self._node)
+end
+
+function Item:_orphan()
+  self._is_unsure = false -- or `_lose` would keep it
+  self:_lose_because(reasons.ORPHANED)
+end
+
 --- Releases the item without waiting.
 function Item:_abandon()
   if not self._over then -- a second delete could hit the next consumer's claim
@@ -147,6 +159,7 @@ end
 ---@param item zklua.QueueItem
 ---@param what string
 local function prepare_to_finish(item, what)
+  item:_check_request()
   if not item._over then
     item._client.runtime:must_wait(what)
   end
@@ -164,6 +177,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:release(options)
   local delay = unleased_items.delay_of(self, options)
+  self:_check_request()
   local is_held = not (self._over or self._released)
   if is_held and delay then
     ephemeral.untie(self._node) -- the writes continue after a host's request has ended
