@@ -47,6 +47,8 @@
 ---@field _singles fun(self: zklua.Held): zklua.Held[]
 ---@field _lease_end fun(self: zklua.Held): number
 ---@field _lapse fun(self: zklua.Held)
+---@field _of { what: string, path: string }
+---@field _is_leaving fun(self: zklua.Held): boolean
 ---@field _orphan fun(self: zklua.Held)
 ---@field _check_request fun(self: zklua.Held)
 ---@field _drop fun(self: zklua.Held)

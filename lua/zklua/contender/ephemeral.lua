@@ -94,6 +94,7 @@ end
 ---@field acl_reply zklua.AclReply|nil  of a claim's item: see recipes/queue/claim.lua
 ---@field untie function|nil  see ephemeral.tie
 ---@field visitor table|nil  of the request that it is tied to
+---@field request zklua.RequestHolds|nil  see nginx/earlier_holds.lua
 ---@field held zklua.Held|nil  its hold, if it is tied
 ---@field is_orphan boolean|nil  its request has ended without releasing it
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone

@@ -1,5 +1,6 @@
 --- What `require "resty.zklua"` returns: the library as any program has it, and what the workers of nginx share.
 local check = require "zklua.base.check"
+local earlier_holds = require "zklua.nginx.earlier_holds"
 local ensembles = require "zklua.nginx.ensemble"
 local escape = require("zklua.base.log").escape
 local facade = require "zklua.facade"
@@ -62,6 +63,7 @@ function M.new()
     end
   end
 
+  runtime.earlier_holds = earlier_holds()
   scheduler.on_exiting = step_down.track_contests(runtime)
   function scheduler.on_killed(...)
     killed_threads(runtime, ...)

@@ -69,6 +69,12 @@ function M.moved(life)
   return M.ended(life) or life.can_jump and life.ctx_ref ~= ctx_ref()
 end
 
+--- A number that changes when the running request is redirected internally, or jumps to another location.
+---@return integer
+function M.location()
+  return ngx.config.subsystem == "http" and ngx.ctx and ctx_ref() or 0 -- reading ngx.ctx creates it
+end
+
 --- A number that no other request of this worker has at the same time.
 ---@return integer
 function M.number()
