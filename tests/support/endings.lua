@@ -141,10 +141,11 @@ M.PLACES = {
   end,
 }
 
-local function has_no_ephemerals(c, path)
+--- Whether no ephemeral node is at or below `path`.
+function M.has_no_ephemerals(c, path)
   local stat = c:exists(path)
   for _, name in ipairs(stat and c:children(path) or {}) do
-    if not has_no_ephemerals(c, path .. "/" .. name) then
+    if not M.has_no_ephemerals(c, path .. "/" .. name) then
       return false
     end
   end
@@ -153,7 +154,7 @@ end
 
 local function check(zk, c, own, path, row, place)
   local call, has_ended = row[2](own, path, zk)
-  has_ended = has_ended or function() return (row.has_ended or has_no_ephemerals)(c, path) end
+  has_ended = has_ended or function() return (row.has_ended or M.has_no_ephemerals)(c, path) end
   local ok, result, message
   place(function()
     if ok == nil then

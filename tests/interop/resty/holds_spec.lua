@@ -1,0 +1,191 @@
+-- The holds of a request in its other phases, after an internal redirect, and in a timer that outlasts it.
+local check = dofile("tools/check_docs.lua")
+local patience = require("support.patience")
+local workers = require("interop.resty.workers")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local PHASES = { "set", "header_filter", "body_filter", "balancer", "log" }
+
+-- Functions that acquire each kind of hold. A second call would have to wait for the first.
+local HTTP = [[
+  upstream nowhere {
+    server 0.0.0.1;
+    balancer_by_lua_block { require("shared").run() return ngx.exit(500) }
+  }
+  init_by_lua_block {
+    local function taker(open, method, options)
+      return function(path, wait)
+        local recipe = open(require("resty.zklua").client(), path)
+        return recipe[method or "acquire"](recipe, { wait = wait or 30, count = options and options.count })
+      end
+    end
+    package.loaded.shared = { KINDS = {
+      lock = taker(function(c, path) return c:lock(path) end),
+      writer = taker(function(c, path) return c:rwlock(path):write() end),
+      permits = taker(function(c, path) return c:semaphore(path, { permits = 3 }) end, nil, { count = 2 }),
+      multilock = taker(function(c, path) return c:multilock({ path .. "/a", path .. "/b" }) end),
+      term = taker(function(c, path) return c:election(path) end, "latch"),
+      static_term = taker(function(c, path) return c:election(path, { mode = "static" }) end, "latch"),
+    }, OTHERS = {
+      reentrant = taker(function(c, path) return c:lock(path, { reentrant = true }) end),
+      reader = taker(function(c, path) return c:rwlock(path):read() end),
+      permit = taker(function(c, path) return c:semaphore(path, { permits = 2 }) end),
+      item = taker(function(c, path) return c:queue(path):put("a") and c:queue(path) end, "take"),
+    } }
+    local shared = package.loaded.shared
+    function shared.acquire(wait)
+      local kind = ngx.var.arg_kind
+      return (shared.KINDS[kind] or shared.OTHERS[kind])(ngx.var.arg_path, wait)
+    end
+  }
+]]
+
+local SERVER = [[
+  log_subrequest on;
+  location /set { set_by_lua_block $a { require("shared").run() } return 200; }
+  location /header_filter { header_filter_by_lua_block { require("shared").run() } return 200; }
+  location /body_filter { body_filter_by_lua_block { require("shared").run() } return 200 "a"; }
+  location /balancer { proxy_pass http://nowhere; }
+  location /log { log_by_lua_block { require("shared").run() } return 200; }
+
+  location /limited {
+    access_by_lua_block { ngx.ctx.held = assert(require("shared").acquire()) }
+    content_by_lua_block { ngx.print("served") }
+    log_by_lua_block {
+      ngx.log(ngx.NOTICE, ngx.var.arg_path, ": ", ngx.ctx.held:valid(), " ", (ngx.ctx.held:release()))
+    }
+  }
+
+  location /first { access_by_lua_block { assert(require("shared").acquire()) } try_files /none /second?$args; }
+  location /second {
+    access_by_lua_block { ngx.ctx.message = select(2, require("shared").acquire(math.huge)) }
+    content_by_lua_block { ngx.print(ngx.ctx.message or "served") }
+  }
+  location /phases {
+    access_by_lua_block { assert(require("shared").acquire()) }
+    content_by_lua_block { ngx.print(select(2, require("shared").acquire(math.huge)) or "served") }
+  }
+]]
+
+local LOCATIONS = {
+  endings = [[
+    local endings, name = require "support.endings", ngx.var.arg_place
+    local function connect() return assert(zk.connect(ngx.var.arg_servers, { timeout = 30 })) end
+    ngx.print(endings.failures(zk, connect, "/endings-" .. name, endings.PLACES[name] or function(fn)
+      require("shared").run = fn
+      ngx.location.capture("/" .. name)
+    end))
+  ]],
+  -- Each use is the timer's first, since any of them could make the loss known to the others.
+  hand_over = [[
+    local held, use, path = assert(require("shared").acquire()), ngx.var.arg_use, ngx.var.arg_path
+    local USES = {
+      valid = function() return held:valid(), "-", "LOST" end,
+      sleep = function() return held:sleep(0) end,
+      set = function() return held:set("/written", "", { create = true }) end,
+      with = function() return held:with(error) end,
+      release = function() return held:release() end,
+      done = function() return held:done() end,
+    }
+    ngx.timer.at(0, function()
+      local ok, message, code = USES[use]()
+      ngx.log(ngx.NOTICE, path, ": ", ok and "succeeded" or code, " ", message, ".")
+    end)
+  ]],
+  threads = [[
+    local held = assert(require("shared").acquire())
+    local thread = ngx.thread.spawn(require("shared").acquire)
+    assert(held:release())
+    ngx.print(select(3, ngx.thread.wait(thread)) or "served")
+  ]],
+}
+
+local KINDS = { "lock", "writer", "permits", "multilock", "term", "static_term" }
+
+describe("a hold of an nginx request #once", function()
+  local zookeeper, server, c
+  local count = 0
+
+  setup(function()
+    local example = check.read_file("docs/developing/openresty.md"):match("(location /report .-\n  })")
+    zookeeper = zkserver.start()
+    c = assert(zk.connect(zookeeper.connect_string, { timeout = 30, session_timeout = 40 }))
+    server = workers({ workers = 1, http = HTTP, server = SERVER .. example, locations = LOCATIONS,
+      start = ('servers = "%s", timeout = 30, session_timeout = 40'):format(zookeeper.connect_string) })
+  end)
+
+  teardown(function()
+    server:stop()
+    c:close()
+    zookeeper:stop()
+  end)
+
+  -- Requests a location with a new path for its recipe. Returns the body and that path.
+  local function get(location, kind, use)
+    count = count + 1
+    local path = ("/%s%d"):format(kind, count)
+    return server:get(("/%s?kind=%s&path=%s&use=%s"):format(location, kind, path, use or "")), path
+  end
+
+  local function await_release(path)
+    patience.eventually(zk, function()
+      return require("support.endings").has_no_ephemerals(c, path)
+    end)
+  end
+
+  for _, place in ipairs({ "gsub", "finalizer", (table.unpack or unpack)(PHASES) }) do
+    it("ends in the background, or stays as it was, in " .. place, function()
+      assert.same({ "", 200 }, { server:get(("/endings?place=%s&servers=%s"):format(place, zookeeper.connect_string)) })
+    end)
+  end
+
+  for _, kind in ipairs(KINDS) do
+    it("is still held in the log phase, and is released there: " .. kind, function()
+      local body, path = get("limited", kind)
+      assert.same({ "served", "true true" }, { body, server:logs(path .. ": (%a+ %a+)") })
+      await_release(path)
+    end)
+
+    it("is not waited for by a later handler of its request: " .. kind, function()
+      assert.matches("^BUSY: this request already holds .* before an internal redirect", (get("first", kind)))
+      assert.matches("^BUSY: this request already holds .* in the access phase", (get("phases", kind)))
+    end)
+  end
+
+  for _, kind in ipairs({ "reentrant", "reader", "permit" }) do
+    it("can be acquired again by a later handler: " .. kind, function()
+      for _, location in ipairs({ "first", "phases" }) do
+        local body, path = get(location, kind)
+        assert.equal("served", body)
+        await_release(path)
+      end
+    end)
+  end
+
+  it("is waited for by another thread of its handler", function()
+    assert.equal("served", (get("threads", "lock")))
+  end)
+
+  for _, kind in ipairs({ "item", (table.unpack or unpack)(KINDS) }) do
+    it("is lost to a timer as soon as the request has ended: " .. kind, function()
+      for _, use in ipairs({ "valid", "sleep", "set", "release", kind == "item" and "done" or "with" }) do
+        local _, path = get("hand_over", kind, use)
+        local code, message = server:logs(path .. ": (%a+) ([^\n]*)%.")
+        assert.equal("LOST", code, use)
+        assert.matches(use == "valid" and "-" or "released at the end of the request", message, 1, true)
+        if kind ~= "item" then -- a consumer keeps a node of its own
+          await_release(path)
+        end
+      end
+      assert.is_false((c:exists("/written")))
+      server:logs("%[warn%][^\n]*zklua: LOST: %a+ /" .. kind .. "%d[^\n]*released at the end of the request")
+    end)
+  end
+
+  it("is acquired by the timer in the guide's example", function()
+    assert.equal("the report is being refreshed\n", (server:get("/report")))
+    patience.eventually(zk, function() return c:exists("/report") end)
+    await_release("/locks/report")
+  end)
+end)
