@@ -352,6 +352,27 @@ function Runtime:must_wait(what)
   find_waiter(self, what)
 end
 
+local function end_job(scheduler, ok, ...)
+  if scheduler.in_transaction() then
+    scheduler.roll_back()
+    if ok then
+      error("the function returned inside a transaction, which was rolled back: commit it first", 0)
+    end
+  end
+  if not ok then
+    error((...), 0)
+  end
+  return ...
+end
+
+--- Wraps a job's function, so that the next job does not write into a transaction of the host that it leaves open.
+--- That transaction is rolled back, and the job raises an error.
+function Runtime:job(fn)
+  return not self.scheduler.roll_back and fn or function(...)
+    return end_job(self.scheduler, xpcall(fn, tasks.keep_trace(self:current()), ...))
+  end
+end
+
 --- The host has ended a coroutine of its own, perhaps in the middle of a wait: nothing of it cleans
 --- up any more.
 function Runtime:forget(visitor)

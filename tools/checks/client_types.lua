@@ -115,6 +115,11 @@ function Runtime:can_wait() end
 ---@param what string
 function Runtime:must_wait(what) end
 
+---@generic F: function
+---@param fn F
+---@return F
+function Runtime:job(fn) end
+
 ---@return zklua.Lease[]
 function Runtime:leases() end
 
