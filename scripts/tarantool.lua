@@ -85,6 +85,7 @@ local function new_scheduler(options)
   scheduler = schedulers.new(options, outer)
   scheduler.sigterm = nil -- Tarantool handles the signal
   scheduler.in_transaction = in_transaction
+  function scheduler.roll_back() box.rollback() end -- box has this function only after box.cfg
   local function run_loop()
     while true do
       local seconds = scheduler.visit() or 60

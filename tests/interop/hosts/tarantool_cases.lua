@@ -246,6 +246,77 @@ function GROUPS.fibers()
       matches("aborted by a fiber yield", tostring(failure))
       same(0, space:count())
     end)
+
+    it(("ends holds inside a %s's transaction without aborting it"):format(name), function()
+      same("", run(function()
+        return require("support.endings").failures(zk, function() return assert(zk.connect("memory:")) end, "/" .. name,
+          function(fn) box.atomic(function() space:replace({ 1 }) fn() end) end)
+      end))
+    end)
+  end
+
+  -- Each runs `job(1)` and then `job(2)`, and returns the failure of the first.
+  local JOBS = {
+    queue = function(own, job)
+      local queue = own:queue("/q")
+      assert(queue:put_all({ "1", "2" }))
+      assert(queue:each(function(item) job(tonumber(item.data)) end, { tries = 1, wait = 0 }))
+      return assert(queue:failed())[1].reason
+    end,
+    tasks = function(own, job)
+      local tasks = own:tasks("/t")
+      zk.spawn(tasks.work, tasks, { settle = 0, tries = 1, handlers = {
+        job = function(task) job(tonumber(task.data)) end } })
+      local _, failure = tasks:result(assert(tasks:submit("job", "1")))
+      assert(tasks:result(assert(tasks:submit("job", "2"))))
+      return failure
+    end,
+    once = function(own, job)
+      local _, failure = pcall(own.once, own, "/o", function() job(1) end)
+      assert(own:once("/o", function() job(2) end))
+      return failure
+    end,
+    share = function(own, job)
+      local _, failure = pcall(own.share, own, "/s", function() return job(1) or "1" end)
+      same("2", (own:share("/s", function() return job(2) or "2" end)))
+      return failure
+    end,
+    journal = function(own, job)
+      local journal = own:journal("/j")
+      assert(journal:append("a"))
+      local _, failure = pcall(journal.each, journal, "reader", function() job(1) end)
+      same("a", journal:each("reader", function(entry) return job(2) or entry.data end))
+      return failure
+    end,
+    partition = function(own, job)
+      local partition = own:partition("/p", { "a" }, { settle = 0 })
+      local _, failure = pcall(partition.each, partition, function() job(1) end)
+      assert(partition:each(function() return job(2) or partition:close() end))
+      return failure
+    end,
+    campaign = function(own, job)
+      local election = own:election("/e")
+      local _, failure = pcall(election.campaign, election, function() job(1) end)
+      assert(election:campaign(function() job(2) end))
+      return failure
+    end,
+  }
+  for name, run in pairs(JOBS) do
+    for _, case in ipairs({ { "raises", error, "my failure" }, { "returns", tostring, "inside a transaction" } }) do
+      it(("%s fails a job that %s inside its transaction, and keeps the next one's write"):format(name, case[1]),
+        function()
+          local server = zk.server()
+          space:truncate()
+          local _, failure = join(start(zk.timeout, WAIT, run, server:client({ on_error = tostring }), function(number)
+            if number == 1 then box.begin() end
+            space:insert({ number })
+            if number == 1 then case[2]("my failure") end
+          end))
+          server:close()
+          matches(case[3], tostring(failure))
+          same({ 1, true }, { space:count(), space:get(2) ~= nil })
+        end)
+    end
   end
 end
 
