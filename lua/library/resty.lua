@@ -106,8 +106,9 @@ function zk.start(options) end
 --- * preread, in `stream {}`;
 --- * `ssl_client_hello_by_lua`, `ssl_certificate_by_lua` and `ssl_session_fetch_by_lua`.
 ---
---- In other phases they raise an error immediately, so start a *task* with `zk.spawn` there. `init_by_lua` may require
---- the module and keep `zk.client()`, but cannot connect, read or start a task.
+--- In other phases they raise an error immediately, so start a *task* with `zk.spawn` there. Only `release`, `resign`
+--- and `close` work in those phases, and finish in the background. `init_by_lua` may require the module and keep
+--- `zk.client()`, but cannot connect, read or start a task.
 ---
 --- #### Default timeouts
 ---
@@ -326,13 +327,23 @@ function Discovery:report() end
 --- ### Locks of requests and light threads
 ---
 --- The locks that a request holds are released when the request ends, however it ends. With
---- `lua_check_client_abort on`, they are also released when its client disconnects.
+--- `lua_check_client_abort on`, they are also released when its client disconnects. The log phase still belongs to
+--- the request. The same rules apply to permits, terms and queue items, and to a timer's locks.
+---
+--- A timer or task that outlasts the request finds the hold lost: `valid` is false, and `sleep`, `with`, fenced writes
+--- and `release` fail with LOST. That `release` also logs a warning.
 ---
 --- If a light thread is killed, its locks are released once the threads and *tasks* that it has started have ended. To
 --- hand a *hold* to its parent, a light thread must return.
 ---
 --- A light thread that ends the phase, as with `ngx.exit` or `ngx.exec`, keeps its locks until the request ends. nginx
 --- kills all other threads of the request at that point.
+---
+--- ### Acquiring a lock twice in one request
+---
+--- A request keeps its locks in later phases and after an internal redirect. If a later handler would have to wait for
+--- one of them, its call fails immediately with BUSY, and the message says why. With `reentrant = true`, it gets an
+--- inner hold instead. The light threads of one handler wait for each other, and a subrequest waits for its parent.
 ---
 --- ### Closing a client when a worker exits
 ---
@@ -341,7 +352,7 @@ function Discovery:report() end
 --- expire.
 ---
 --- After `nginx -s stop`, or if a worker is killed, the sessions remain until they expire. `exit_worker_by_lua` cannot
---- close them, because that phase cannot wait: `close` on an open client of `zk.connect` raises an error there.
+--- close them, because nginx sends nothing after that phase.
 ---
 --- ### Tasks at a reload or shutdown
 ---

@@ -129,6 +129,13 @@ local zk = {}
 --- * In a task that is inside `string.gsub`, `table.sort`, `require` or most other C functions, but not `pcall`. A
 ---   module should therefore connect in a function, not while it loads. The `require` of the zklua executable can wait.
 ---
+--- Calls that end a *hold* or a membership also work there, and so they do in a finalizer and in a Tarantool
+--- transaction. `release`, `retry`, `resign`, `close`, `node:delete` and `<close>` return true immediately, and send
+--- their requests in the background.
+---
+--- The exceptions need the server's answer. In all those places they raise an error, and change nothing: `item:done`,
+--- `item:fail`, `barrier:leave`, `held:with`, a write lock's `downgrade`, and the requeuing of an item without a lease.
+---
 --- ### Connection loss
 ---
 --- | Case | What the call does |
@@ -3314,12 +3321,13 @@ function Held:delete(path, options) end
 function Held:transaction() end
 
 --- Releases the lock. The call cannot be cancelled. Releasing twice is harmless, unless the lock is reentrant. If the
---- client is disconnected or the server is slow, the call returns true without waiting for the outcome. The client
---- keeps trying until the lock is released or its session expires.
+--- client is disconnected, the server is slow, or the caller cannot wait, the call returns true without waiting for the
+--- outcome. The client keeps trying until the lock is released or its session expires, and logs a refusal.
 ---
 --- In Lua 5.4, `local held <close> = assert(lock:acquire())` releases the lock at the end of the scope.
 ---
---- Errors: NOAUTH (the client may not delete its node, so the lock stays taken).
+--- Errors: NOAUTH (the client may not delete its node, so the lock stays taken), LOST (only in nginx: the request that
+--- acquired the lock has ended).
 ---
 --- #### Releasing a reentrant lock
 ---
@@ -4733,7 +4741,8 @@ function Item:done() end
 --- and `id`.
 ---
 --- If the delay is not stored within 5 s, the call returns TIMEOUT, and the client keeps trying in the background. If
---- the session ends first, the item is delivered without the delay.
+--- the session ends first, the item is delivered without the delay. Where the call cannot wait, it returns true before
+--- the delay is stored.
 ---
 --- The delay cannot be stored in the cases below. The client then logs a warning, and keeps the *item lease* until the
 --- delay has passed.
