@@ -343,6 +343,11 @@ function Runtime:can_wait()
   return not unsafe_place(self) and self.scheduler.waiting() ~= nil and self:current() ~= nil
 end
 
+--- In a finalizer, leaves fn(...) to a task and returns true. For calls that use `pairs`: see base/finalizer.lua.
+function Runtime:postpones(fn, ...)
+  return in_finalizer() and self:spawn(fn, ...) ~= nil
+end
+
 --- Raises unless the running code can wait. A call that ends a hold and needs the server's answer begins with this.
 function Runtime:must_wait(what)
   local place = unsafe_place(self)

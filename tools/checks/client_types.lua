@@ -112,6 +112,11 @@ function Runtime:current() end
 ---@return boolean
 function Runtime:can_wait() end
 
+---@param fn function
+---@param ... any
+---@return boolean
+function Runtime:postpones(fn, ...) end
+
 ---@param what string
 function Runtime:must_wait(what) end
 
