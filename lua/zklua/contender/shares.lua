@@ -463,8 +463,11 @@ end
 
 --- Lets everything go, and ends `run`.
 function Shares:close()
-  self._closed = true
-  stop(self, self._client.runtime:current())
+  local runtime = self._client.runtime
+  if not runtime:postpones(self.close, self) then
+    self._closed = true
+    stop(self, runtime:current())
+  end
 end
 
 return M

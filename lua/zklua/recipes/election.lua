@@ -160,6 +160,9 @@ Election.latch = plain_hold(latch)
 --- Leaves the race and steps down: waits of a campaign's function end with CANCELLED, and it steps
 --- down when the function has returned.
 function Election:resign()
+  if self._client.runtime:postpones(self.resign, self) then
+    return true
+  end
   for _, scope in ipairs(in_order(self._races)) do
     scope:cancel("CANCELLED: resigned from " .. self._seats.path, "CANCELLED")
   end

@@ -536,7 +536,9 @@ function Connection:close(timeout)
     wrong("this session belongs to the parent process; connect again after fork")
   end
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
-  if not self.runtime:can_wait() then
+  if self.runtime:postpones(self.close, self, timeout) then
+    return true
+  elseif not self.runtime:can_wait() then
     self.runtime:spawn(function() await_end(self, self.runtime:current()) end) -- it keeps the loop running
     self:close_soon(timeout)
     return true

@@ -176,6 +176,9 @@ end
 ---@param options any
 ---@return true|nil, string|nil message, string|nil code
 function Item:release(options)
+  if options and self._client.runtime:postpones(self.release, self, options) then
+    return true
+  end
   local delay = unleased_items.delay_of(self, options)
   self:_check_request()
   local is_held = not (self._over or self._released)

@@ -22,6 +22,20 @@ describe("a call that ends a hold", function()
     check(endings.PLACES.finalizer)
   end)
 
+  it("runs no loop over pairs in a finalizer, where LuaJIT can hang in one", function()
+    local loops = 0
+    local function count()
+      loops = loops + (debug.getinfo(2, "f").func == pairs and in_finalizer() and 1 or 0)
+    end
+    check(function(fn)
+      local co = coroutine.create(fn) -- a finalizer itself runs without hooks
+      debug.sethook(co, count, "c")
+      endings.PLACES.finalizer(function() coroutine.resume(co) end)
+      debug.sethook(co) -- LuaJIT has one hook for all coroutines
+    end)
+    assert.equal(0, loops)
+  end)
+
   it("works in a callback of luv", function()
     check(function(fn)
       local timer, has_run = uv.new_timer(), zk.flag()
