@@ -14,7 +14,9 @@ max_line_length = 120
 exclude_files = { "build", "lua/library" } -- the latter declares and defines nothing
 
 -- What a program finds in its place may be ours.
-files["lua/zklua/cli/runner"] = { globals = { "coroutine", os = { fields = { "exit" } } } }
+files["lua/zklua/cli/runner"] = {
+  globals = { "coroutine", os = { fields = { "execute", "exit" } }, io = { fields = { "close", "popen" } } },
+}
 files["lua/zklua/base/compat.lua"] = { std = "max", read_globals = { _G = { other_fields = true } } }
 -- Not every host defines these.
 files["lua"] = { not_globals = { "arg", "ndk" } }

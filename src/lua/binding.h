@@ -7,6 +7,8 @@
 #ifndef ZKLUA_LUA_BINDING_H
 #define ZKLUA_LUA_BINDING_H
 
+#include <stdatomic.h>
+
 #include "base/list.h"
 #include "lua/compat.h"
 #include "lua/system.h"
@@ -113,6 +115,7 @@ struct zkl_binding {
     struct zkl_client *core; /* NULL once collected */
     struct zkl_system *system;
     struct zkl_keepalive *keepalive; /* NULL: no thread */
+    atomic_llong *shared_lease;      /* see zkl_shared_lease */
     struct zkl_list bonds;           /* of child processes to its lease: see guard.c */
     struct zkl_meter meter;
     unsigned forks;     /* of this process when the client was made */
@@ -152,6 +155,10 @@ bool zkl_reserve_scratch(struct zkl_binding *binding, size_t size);
 void zkl_check_in(struct zkl_binding *binding);
 void zkl_end_keepalive(struct zkl_binding *binding);
 void zkl_read_info(struct zkl_binding *binding, struct zkl_client_info *info); /* with its lease */
+/* The end of the work lease as a keepalive thread has renewed it, or 0, in memory that a process
+ * forked from now on shares. NULL: out of memory. */
+atomic_llong *zkl_shared_lease(struct zkl_binding *binding);
+void zkl_free_shared_lease(struct zkl_binding *binding);
 extern const luaL_Reg zkl_keepalive_methods[];
 
 extern const luaL_Reg zkl_lease_methods[]; /* lease.c */

@@ -166,6 +166,7 @@ int zkl_method_gc(lua_State *L)
     struct zkl_allocator allocator = zkl_meter_allocator(&binding->meter);
     zkl_kill_bound_children(binding);
     if (binding->keepalive != NULL) zkl_end_keepalive(binding);
+    zkl_free_shared_lease(binding);
     if (binding->core != NULL) zkl_client_free(binding->core);
     binding->core = NULL;
     zkl_drop_rows(L, binding);

@@ -8,7 +8,6 @@
 
 #include "host/portable.h"
 #include "lua/binding.h"
-#include "lua/keepalive.h"
 #include "process/descriptors.h"
 #include "process/family.h"
 #include "process/run_handle.h"
@@ -100,7 +99,8 @@ static void add_lease(lua_State *L, int list, struct guard *guard, int index)
     struct bond *bond = &guard->bonds[index];
     *bond = (struct bond) { .binding = binding, .handle = &guard->handle, .lease = lease };
     zkl_list_push(&binding->bonds, &bond->link);
-    if (binding->keepalive != NULL) lease->kept_ms = zkl_keepalive_shared_lease(binding->keepalive);
+    lease->kept_ms = zkl_shared_lease(
+        binding); /* a keepalive thread may start while the child runs */
 }
 
 /* --- methods -------------------------------------------------------------------------------- */

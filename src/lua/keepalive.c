@@ -9,13 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/bounds.h"
 #include "client/handover.h"
 #include "host/portable.h"
-#include "process/shared_memory.h"
 
 enum {
     /* How long a recalled thread waits for the answer to its ConnectRequest. A server that took it
@@ -26,7 +24,9 @@ enum {
     GAP_MAX_MS = 250,
     GAPS_PER_TIMEOUT = 40,
     TAKEOVERS_PER_TIMEOUT = 16, /* this share is left for one before the work must stop */
-    RETURNS_PER_TIMEOUT = 6, /* a program that runs for this share takes over, connected or not */
+    RETURNS_PER_TIMEOUT = 6,  /* a program that runs for this share takes over, connected or not */
+    RESERVES_PER_TIMEOUT = 3, /* without max_block, this share of the lease is left at a takeover */
+    LINGERS_PER_TIMEOUT = 6, /* the thread stays for this share after a command, for the next one */
     LINK_COUNT = 2,
     TEXT_COUNT = 9
 };
@@ -40,7 +40,7 @@ enum mode {
 
 struct zkl_keepalive {
     struct zkl_access access; /* the thread's */
-    int64_t max_block_ms;
+    int64_t max_block_ms;     /* 0: the thread serves only shell commands */
     int wake[2]; /* a pipe to the thread */
     atomic_llong *shared_lease;
 
@@ -51,6 +51,7 @@ struct zkl_keepalive {
     int64_t seen_ms;          /* the last check-in */
     int64_t progress_ms;      /* the last check-in or report of progress */
     int64_t returned_ms;      /* the last check-in after a block */
+    int64_t command_end_ms;   /* of the last shell command; ZKL_NEVER while it runs */
     int64_t renewing_ms;      /* since when the program renews the lease, or ZKL_NEVER */
     int64_t margin_ms;        /* its work stops so long before the end of the work lease */
     bool has_overrun;         /* a call has outlasted max_block since the program last asked */
@@ -115,7 +116,6 @@ static void destroy(struct zkl_keepalive *keepalive)
     for (size_t i = 0; i < 2; i++) {
         if (keepalive->wake[i] >= 0) close(keepalive->wake[i]);
     }
-    if (keepalive->shared_lease != NULL) munmap(keepalive->shared_lease, sizeof(atomic_llong));
     zkl_tls_context_free(keepalive->access.tls);
     zkl_client_free(keepalive->model);
     pthread_mutex_destroy(&keepalive->mutex);
@@ -136,29 +136,42 @@ static int64_t renewal_interval_ms(const struct zkl_keepalive *keepalive)
 
 static int64_t blocked_ms(const struct zkl_keepalive *keepalive)
 {
+    if (keepalive->command_end_ms == ZKL_NEVER) return keepalive->seen_ms;
     return keepalive->seen_ms + zkl_keepalive_gap_ms(keepalive->program.timeout_ms);
 }
 
 /* A heartbeat may be late by one renewal interval, unless that endangers the work lease. */
-static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
+static int64_t overdue_ms(const struct zkl_keepalive *keepalive)
 {
     const struct zkl_handover_info *program = &keepalive->program;
     const struct zkl_proven *work = &program->lease.work;
     int64_t interval_ms = renewal_interval_ms(keepalive);
     int64_t due_ms = program->lease.valid_until_ms - program->timeout_ms +
                      program->ping_interval_ms;
-    if (keepalive->renewing_ms == ZKL_NEVER)
-        return greater(due_ms + interval_ms, blocked_ms(keepalive));
+    if (keepalive->renewing_ms == ZKL_NEVER) return due_ms + interval_ms;
     due_ms = lesser(due_ms, greater(work->renewed_ms + interval_ms, keepalive->renewing_ms));
     int64_t last_ms = work->until_ms - keepalive->margin_ms -
                       work->timeout_ms / TAKEOVERS_PER_TIMEOUT;
-    return greater(lesser(due_ms + interval_ms, last_ms), blocked_ms(keepalive));
+    return lesser(due_ms + interval_ms, last_ms);
+}
+
+static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
+{
+    const struct zkl_handover_info *program = &keepalive->program;
+    int64_t earliest_ms = greater(overdue_ms(keepalive), blocked_ms(keepalive));
+    if (keepalive->max_block_ms > 0) return earliest_ms;
+    int64_t end_ms = keepalive->renewing_ms == ZKL_NEVER
+                         ? program->lease.valid_until_ms
+                         : program->lease.work.until_ms - keepalive->margin_ms;
+    return greater(earliest_ms, end_ms - program->timeout_ms / RESERVES_PER_TIMEOUT);
 }
 
 static int64_t limit_ms(const struct zkl_keepalive *keepalive)
 {
     if (keepalive->mode > SERVING) return keepalive->until_ms;
-    return keepalive->progress_ms + keepalive->max_block_ms;
+    if (keepalive->max_block_ms > 0) return keepalive->progress_ms + keepalive->max_block_ms;
+    if (keepalive->command_end_ms == ZKL_NEVER) return ZKL_NEVER;
+    return keepalive->command_end_ms + keepalive->program.timeout_ms / LINGERS_PER_TIMEOUT;
 }
 
 /* --- the thread --------------------------------------------------------------- */
@@ -213,7 +226,7 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
         *lease = info.lease;
         keepalive->has_lease = true;
     }
-    atomic_store(keepalive->shared_lease, lease->work.until_ms);
+    if (!keepalive->is_ended) atomic_store(keepalive->shared_lease, lease->work.until_ms);
     keepalive->endpoint = info.endpoint;
     if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
     snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
@@ -394,7 +407,10 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
     if (now_ms >= blocked_ms(keepalive)) keepalive->returned_ms = now_ms;
     keepalive->seen_ms = now_ms;
     note_progress(keepalive, now_ms);
-    if (info.state == ZKL_CONNECTED && info.has_link) keepalive->is_taken = false;
+    if (info.state == ZKL_CONNECTED && info.has_link) {
+        keepalive->is_taken = false;
+        if (keepalive->max_block_ms == 0) keepalive->absence = ZKL_ABSENCE_NONE;
+    }
     bool is_outdated = refresh_model(keepalive, client, &info);
     keepalive->program = info;
     bool has_had_time = now_ms - keepalive->returned_ms > info.timeout_ms / RETURNS_PER_TIMEOUT;
@@ -407,7 +423,7 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
 }
 
 struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64_t max_block_ms,
-                                          struct zkl_client *client)
+                                          struct zkl_client *client, atomic_llong *shared_lease)
 {
     struct zkl_keepalive *keepalive = calloc(1, sizeof *keepalive);
     if (keepalive == NULL || pthread_mutex_init(&keepalive->mutex, NULL) != 0) {
@@ -421,7 +437,7 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
     keepalive->renewing_ms = ZKL_NEVER;
     keepalive->wake[0] = keepalive->wake[1] = -1;
     zkl_keepalive_check_in(keepalive, client);
-    keepalive->shared_lease = zkl_map_shared(sizeof(atomic_llong));
+    keepalive->shared_lease = shared_lease;
     if (copy_texts(&keepalive->access) && open_pipe(keepalive->wake) &&
         keepalive->shared_lease != NULL && zkl_start_thread(run, keepalive)) {
         return keepalive;
@@ -437,11 +453,6 @@ void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client
     unlock(keepalive);
 }
 
-const atomic_llong *zkl_keepalive_shared_lease(const struct zkl_keepalive *keepalive)
-{
-    return keepalive->shared_lease;
-}
-
 enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
@@ -450,17 +461,27 @@ enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive)
     note_progress(keepalive, clock_ms());
     if (keepalive->progress_ms >= blocked_ms(keepalive)) {
         if (keepalive->has_link) absence = ZKL_ABSENCE_TAKEN;
-        if (absence == ZKL_ABSENCE_NONE) absence = ZKL_ABSENCE_BLOCKED;
+        if (absence == ZKL_ABSENCE_NONE && keepalive->max_block_ms > 0)
+            absence = ZKL_ABSENCE_BLOCKED;
     }
     unlock(keepalive);
     return absence;
+}
+
+void zkl_keepalive_set_in_command(struct zkl_keepalive *keepalive, bool is_in_command)
+{
+    lock(keepalive);
+    keepalive->command_end_ms = is_in_command ? ZKL_NEVER : clock_ms();
+    if (keepalive->mode == SERVING) wake(keepalive); /* its limit has changed */
+    unlock(keepalive);
 }
 
 bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
     note_progress(keepalive, clock_ms());
-    bool has_overrun = keepalive->has_overrun;
+    bool has_overrun = keepalive->max_block_ms > 0 ? keepalive->has_overrun
+                                                   : keepalive->command_end_ms != ZKL_NEVER;
     keepalive->has_overrun = false;
     unlock(keepalive);
     return has_overrun;

@@ -6,6 +6,9 @@
  * its old links. The thread goes on until the program is about to send its own ConnectRequest, has had
  * the time for that, or has made no progress for max_block.
  *
+ * Without max_block, the thread serves only while the program waits for a shell command, and briefly
+ * afterwards. It then takes over as late as is safe, because a reconnection is visible to the program.
+ *
  * The thread creates a session only to probe a server, closes the program's only for zkl_keepalive_end,
  * and touches neither the program's client nor its Lua state. All functions here are for the program's
  * thread, and not for a forked child. */
@@ -30,19 +33,21 @@ int64_t zkl_keepalive_gap_ms(int32_t session_timeout_ms);
 struct zkl_keepalive;
 
 /* Copies the strings of `access`, and owns its TLS context even if it fails. NULL: there is no
- * memory, descriptor or thread. */
+ * memory, descriptor or thread. With a max_block_ms of 0, the thread serves only shell commands.
+ * It writes the end of its work lease to `shared_lease`, until zkl_keepalive_end. */
 struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64_t max_block_ms,
-                                          struct zkl_client *client);
+                                          struct zkl_client *client, atomic_llong *shared_lease);
 /* Call before the client is driven. Returns false once the client is in a final state. */
 bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client);
 /* Gives the client the thread's lease. That is no check-in: the program still counts as blocked. */
 void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client);
-/* The end of the thread's work lease, in memory that a process forked from now on shares. */
-const atomic_llong *zkl_keepalive_shared_lease(const struct zkl_keepalive *keepalive);
 /* Says that the program is between two blocking calls, so that max_block begins again. That is no
  * check-in either. */
 enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive);
-/* Reports progress too, and returns whether a single call has outlasted max_block since the last time. */
+/* Says whether the program waits for a shell command. Only for a thread without max_block. */
+void zkl_keepalive_set_in_command(struct zkl_keepalive *keepalive, bool is_in_command);
+/* Reports progress too, and returns whether a single call has outlasted max_block since the last time.
+ * Without max_block, it returns whether the program is outside of a shell command. */
 bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive);
 /* The heartbeats are the renewals of session/renewal.lua, for work that stops `margin_ms` before the end
  * of its lease. With -1 they are only pings. */

@@ -1,7 +1,22 @@
 /* The methods of a client for its keepalive thread: see lua/library/core.lua and keepalive.h. */
+#include <sys/mman.h>
+
 #include "client/handover.h"
 #include "lua/binding.h"
 #include "lua/keepalive.h"
+#include "process/shared_memory.h"
+
+atomic_llong *zkl_shared_lease(struct zkl_binding *binding)
+{
+    if (binding->shared_lease == NULL) binding->shared_lease = zkl_map_shared(sizeof(atomic_llong));
+    return binding->shared_lease;
+}
+
+void zkl_free_shared_lease(struct zkl_binding *binding)
+{
+    if (binding->shared_lease != NULL) munmap(binding->shared_lease, sizeof(atomic_llong));
+    binding->shared_lease = NULL;
+}
 
 /* A forked child does not have the thread, which may have held the mutex: its memory is left alone. */
 void zkl_end_keepalive(struct zkl_binding *binding)
@@ -26,7 +41,7 @@ static int method_keep_alive(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
     int64_t max_block_ms = zkl_arg_time_ms(L, ZKL_ARG(2, "max_block"));
-    luaL_argcheck(L, max_block_ms > 0 && max_block_ms <= INT32_MAX, 2, "out of range");
+    luaL_argcheck(L, max_block_ms >= 0 && max_block_ms <= INT32_MAX, 2, "out of range");
     luaL_argcheck(L, binding->system == NULL, 1, "is simulated");
     luaL_argcheck(L, binding->keepalive == NULL, 1, "has a thread already");
     luaL_checktype(L, 3, LUA_TTABLE);
@@ -43,7 +58,8 @@ static int method_keep_alive(lua_State *L)
     lua_getfield(L, 1, "rotation");
     access.rotation = (size_t)lua_tointeger(L, -1);
     if (!lua_isnil(L, 5)) access.tls = zkl_tls_take_context(L, 5);
-    binding->keepalive = zkl_keepalive_start(&access, max_block_ms, binding->core);
+    binding->keepalive = zkl_keepalive_start(&access, max_block_ms, binding->core,
+                                             zkl_shared_lease(binding));
     lua_pushboolean(L, binding->keepalive != NULL);
     return 1;
 }
@@ -66,6 +82,15 @@ static int method_progress(lua_State *L)
     if (binding->keepalive == NULL) return 0;
     lua_pushstring(L, names[zkl_keepalive_progress(binding->keepalive)]);
     return 1;
+}
+
+static int method_set_in_command(lua_State *L)
+{
+    struct zkl_binding *binding = zkl_check_client(L);
+    if (binding->keepalive != NULL) {
+        zkl_keepalive_set_in_command(binding->keepalive, lua_toboolean(L, 2));
+    }
+    return 0;
 }
 
 static int method_overran(lua_State *L)
@@ -98,6 +123,7 @@ const luaL_Reg zkl_keepalive_methods[] = {
     { "keep_alive", method_keep_alive },
     { "check_in", method_check_in },
     { "progress", method_progress },
+    { "set_in_command", method_set_in_command },
     { "overran", method_overran },
     { "set_renewing", method_set_renewing },
     { "keepalive_trouble", method_keepalive_trouble },

@@ -81,6 +81,7 @@ function Client:names_below(path, options) end
 ---@field detected table<string, { kind: zklua.ServerKind, expires: number }>  by endpoints
 ---@field detected_count integer
 ---@field told_of_max_block boolean
+---@field notice_stall fun(self: zklua.Runtime)
 ---@field lost_at number|nil  when a hold was last lost, or its lease lapsed
 ---@field burst number|nil  seconds spent starting children since the loop has polled
 ---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
@@ -283,7 +284,7 @@ function Connection:close_soon(timeout) end
 ---@field chroot string|nil
 ---@field tls zklua.TlsOptions|nil
 ---@field sasl zklua.SaslOptions|nil
----@field max_block zklua.MaxBlock|nil
+---@field max_block zklua.MaxBlock|false|nil
 
 --- session/session.lua
 ---@class zklua.Session
@@ -302,6 +303,7 @@ function Connection:close_soon(timeout) end
 ---@field young table<number, zklua.YoungHolds>|nil  see contender/held/node_watch.lua
 ---@field contenders table<string, integer>  see contender/line/crowd.lua
 ---@field crowds table<string, zklua.Crowd>
+---@field has_hold fun(self: zklua.Session): boolean
 ---@field is_responsive fun(self: zklua.Session): boolean
 local Session = {}
 
@@ -459,6 +461,7 @@ function Task:on_end(fn) end
 ---@field stopped boolean|nil
 ---@field switches_stacks boolean|nil  a coroutine can wait without a Lua yield
 ---@field event fun(): zklua.SchedulerEvent
+---@field run_alone fun(fn: function, ...)
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
 ---@field resolve fun(name: string, deadline?: number, session?: zklua.core.Client): zklua.Addresses?, string?, string?
 ---@field prefetch fun(name: string)|nil

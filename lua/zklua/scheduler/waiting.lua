@@ -55,6 +55,7 @@ function M.attach(scheduler, host)
   local ready, head, tail = {}, 1, 1 -- coroutines that may run, in order
   local later, later_count = {}, 0 -- coroutines that run after the next poll
   local postponed = {} -- ready coroutines that a run of the daemons has left, in order
+  local alone -- while `run_alone` lasts: who may run besides the daemons
   local daemons = setmetatable({}, { __mode = "k" }) -- coroutine -> whether `daemon` has started its present work
   local idle, idle_count = {}, 0
   local heap = timers.new() -- events whose wait has a deadline
@@ -104,21 +105,21 @@ function M.attach(scheduler, host)
   --- such a run, the run that has resumed it ends early, so that the scheduler polls.
   function waits.run(only_daemons)
     local count, wait, hosts, after = BURST_MAX, WAIT, HOSTS, ran
-    if postponed[1] and not only_daemons then
+    if postponed[1] and not (only_daemons or alone) then
       put_postponed_first()
     end
     waits.turning = true
     for done = 0, BURST_MAX - 1 do
       local at, queue = head, ready
       local co = queue[at]
-      if not co or scheduler.stopped or postponed[1] and not only_daemons then
+      if not co or scheduler.stopped or postponed[1] and not (only_daemons or alone) then
         count = done
         break
       end
       queue[at] = nil
       head = at + 1
       local resumer = resumers[co]
-      if only_daemons and not daemons[co] then
+      if (only_daemons or alone and alone ~= co) and not daemons[co] then
         postponed[#postponed + 1] = co
       elseif resumer == hosts then
         host.wake(co)
@@ -150,12 +151,12 @@ function M.attach(scheduler, host)
 
   --- Whether something is left to do before the scheduler may wait.
   function waits.busy()
-    return head < tail or later_count > 0 or postponed[1] ~= nil
+    return head < tail or later_count > 0 or postponed[1] ~= nil and not alone
   end
 
   --- What is to run next, if anything.
   function waits.next()
-    return postponed[1] or ready[head]
+    return not alone and postponed[1] or ready[head]
   end
 
   --- How many coroutines are postponed.
@@ -224,6 +225,13 @@ function M.attach(scheduler, host)
       return base == MAIN and "pump" or "park"
     end
     return nil, reason
+  end
+
+  --- Calls fn(...), which must not raise. While it waits, only daemons run, and other coroutines are postponed.
+  function scheduler.run_alone(fn, ...)
+    alone = base_of_wait()
+    fn(...)
+    alone = nil
   end
 
   local Event = {}

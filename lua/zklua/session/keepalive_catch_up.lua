@@ -127,7 +127,7 @@ function CatchUp:hold(task, deadline, is_new)
   end
   local place = { wake = task.wake }
   local leave = self._waiting:add(place)
-  while (self._behind > 0 or first_waiting(self) ~= place) and not select(2, task:interrupted())
+  while (self._behind > 0 or first_waiting(self) ~= place) and not select(2, task:interrupted(true))
     and not (deadline and deadline <= task.runtime:now()) do
     task.wake:wait(deadlines.earlier(deadline, task:limit_of_scopes()))
     self:progress()

@@ -172,6 +172,13 @@ function M.add(session, margin, listener)
   return self._listeners:add(listener, margin), self
 end
 
+--- Returns the longest margin of the session's listeners, or false if its lease is not being renewed.
+---@param session zklua.Session
+---@return number|false
+function M.margin(session)
+  return session.renewal ~= nil and session.renewal._margin
+end
+
 --- Has the listeners called, and a renewal sent if one is due, without delay.
 ---@param self zklua.Renewal
 function M.wake(self)

@@ -312,14 +312,23 @@ function Session:on_end(fn, is_hold)
   return self.end_handlers:add(fn, is_hold)
 end
 
---- Whether the program has an open hold or an ephemeral node of its own. The nodes of a resumed session are not known.
+--- Whether the program has an open hold.
 ---@return boolean
-function Session:is_relied_on()
-  local connection = self.connection
+function Session:has_hold()
   for _, is_hold in self.end_handlers:each() do
     if is_hold then
       return true
     end
+  end
+  return false
+end
+
+--- Whether the program has an open hold or an ephemeral node of its own. The nodes of a resumed session are not known.
+---@return boolean
+function Session:is_relied_on()
+  local connection = self.connection
+  if self:has_hold() then
+    return true
   end
   for _, is_programs in pairs(connection.ephemerals) do
     if is_programs then

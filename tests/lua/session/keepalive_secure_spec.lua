@@ -28,7 +28,7 @@ describe("max_block keeps a lock across a restart", function()
   local function assert_kept(cases)
     local programs = {}
     for i, case in ipairs(cases) do
-      programs[i] = holder.start(case[1], "block_until_told() report()",
+      programs[i] = holder.start(case[1], (case.block or "block_until_told()") .. " report()",
         { options = case[2], executable = case.executable })
       programs[i]:says("blocked")
     end
@@ -74,6 +74,8 @@ describe("max_block keeps a lock across a restart", function()
       { server.connect_string, ("sasl = { jaas = %q, section = 'Other' }"):format(jaas) },
       { "localhost:" .. port, sasl .. tls .. "}" },
       { "127.0.0.1:" .. port, sasl .. tls .. "server_name = 'localhost' }", executable = true },
+      { "localhost:" .. port, sasl .. tls .. "}, max_block = nil", executable = true,
+        block = "os.execute('echo blocked; read line')" },
     })
   end)
 

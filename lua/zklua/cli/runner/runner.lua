@@ -430,6 +430,7 @@ local function run(host, plan)
   readonly.is_set = plan.no_writes or false
   local self = new_run(host, plan, auth)
   package.loaded["zklua"] = require("zklua.facade").new(self.runtime)
+  require("zklua.cli.runner.shell_calls")(self.runtime)
   local problem = select(2, self:read_settings())
     or select(3, require("zklua.client.acl.default")(self.runtime.scheduler.machine))
   if problem then
