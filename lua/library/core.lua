@@ -454,7 +454,7 @@ function client:adapt(probing, single_link, opcodes) end
 function client:unknown_op() end
 --- Starts the thread that keeps the session alive while the client is not driven (src/lua/keepalive.h). It ends with
 --- the session. Returns false if there is no memory, descriptor or thread.
----@param max_block number  seconds
+---@param max_block number  seconds; with 0, the thread serves only shell commands
 ---@param access table  the options of `core.sasl`; `optional` if a server without SASL will do; `server_name` for TLS;
 ---  `rotation` of session/server_list.lua
 ---@param context userdata|nil  from `core.tls`; the thread takes it over, and it cannot be used any more
@@ -467,7 +467,11 @@ function client:check_in() end
 --- Tells that thread that no call blocks now. Returns what has happened since the last time, if anything.
 ---@return "blocked"|"tried"|"taken"|nil absence  see `enum zkl_absence`
 function client:progress() end
---- Returns whether a single call has outlasted `max_block` since the last time; true without a thread.
+--- Tells a thread without `max_block` whether the program waits for a shell command.
+---@param is_in_command boolean
+function client:set_in_command(is_in_command) end
+--- Returns whether a single call has outlasted `max_block` since the last time; true without a thread. With a thread
+--- for shell commands, it returns whether the program is outside of one.
 ---@return boolean
 function client:overran() end
 --- Tells that thread, if there is one, whether session/renewal.lua renews the lease.
