@@ -25,7 +25,7 @@ M.READ = {
     { "ZKLUA_FAILOVER_DELAY", "seconds, a duration such as `500ms`, or `off`: how long a server may be silent before "
       .. "the client looks for another", default = "a sixth of the session timeout, from 0.4 s to 1 s" },
     { "ZKLUA_MAX_BLOCK", "seconds, or a duration such as `5m`, for which another thread keeps sessions alive while the "
-      .. "program is blocked; or `off`", default = "`off`" },
+      .. "program is blocked; or `off`", default = "only during a script's shell commands" },
     { "ZKLUA_GRACE", "seconds, a duration such as `500ms`, or `off`: how long before the end of the session's lease a "
       .. "function under a lock gets LOST. With `off`, it gets LOST only when the session ends or the lock's node is "
       .. "deleted. Commands keep their timing", default = "`0`" },
