@@ -599,7 +599,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- `ZKLUA_GRACE`, else 0.
 ---@field grace zklua.Grace|nil
 --- how long a thread keeps the session alive during one blocking call. See "Blocking calls". Default:
---- `ZKLUA_MAX_BLOCK`, else 0.
+--- `ZKLUA_MAX_BLOCK`, else none.
 ---@field max_block number|false|nil
 --- "sync" saves writes, but two holders can then overlap. See "Renewing the lease by write or sync". Default:
 --- `ZKLUA_LEASE_RENEWAL`, else "write".
@@ -729,9 +729,9 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---
 --- #### Blocking calls
 ---
---- A blocking call, such as `os.execute`, stops the heartbeats, so the session can expire. Prefer `zk.run`. If you
---- cannot, set `max_block`: a thread then sends the heartbeats for up to that many seconds of one call. After that, the
---- session can expire. With 0 or false, no thread starts.
+--- A blocking call stops the heartbeats, so the session can expire. With `max_block`, a thread sends the heartbeats for
+--- up to that many seconds of one call. After that, the session can expire. With 0 or false, no thread starts, not even
+--- for "Shell commands in the executable" under `zk.run`.
 ---
 --- While the thread keeps the session:
 ---
@@ -1213,8 +1213,8 @@ function Channel:close() end
 --- Runs a child process while other tasks and the sessions' heartbeats continue. Returns when the child has exited and
 --- its captured outputs are closed. Fails unless the exit status is 0.
 ---
---- Use it instead of `os.execute` and `io.popen`, which block the heartbeats and, without `max_block`, can cause a lock
---- to be lost. `zk.run` raises an error in nginx and in a simulation.
+--- Prefer it to `os.execute` and `io.popen`. They block all tasks, and do not stop their command when a lock is lost.
+--- Outside the zklua executable, they also block the heartbeats. `zk.run` raises an error in nginx and in a simulation.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))
@@ -1250,6 +1250,22 @@ function Channel:close() end
 --- * commands that a SIGTERM handler starts;
 --- * after Ctrl-C or a SIGTERM to the program's process group, the descendants in that group, unless they ignore that
 ---   signal.
+---
+--- #### Shell commands in the executable
+---
+--- In the zklua executable, a client that has a *hold* keeps its session while the program waits for `os.execute`, or
+--- for `read`, `lines`, `write`, `flush` or `close` of a pipe from `io.popen`. It uses the thread of "Blocking calls"
+--- under `zk.connect`. Only a `max_block` limits the time.
+---
+--- * The command runs as in plain Lua, and no other *task* runs before the call returns.
+--- * If a hold is lost, the command is not stopped, and its results do not change. The function gets LOST at its next
+---   wait. Use `zk.run` for a command that must stop.
+--- * Without `max_block`, the thread takes over when a third of the session timeout is left of the *lease*. The call
+---   then waits for the reconnection, for at most a third of the session timeout. Where it cannot wait, caches are not
+---   updated until the program waits.
+--- * That thread stops a sixth of the session timeout after a command. A program that then hangs loses its holds.
+--- * `io.read` and `io.write` on a pipe, and a pipe that the garbage collector closes, are ordinary blocking calls. So
+---   are all commands on `memory:` and ClickHouse Keeper.
 ---
 --- #### Child processes under a hold
 ---
