@@ -200,6 +200,7 @@ static bool produce_end(struct zkl_client *client)
 static bool produce(struct zkl_client *client)
 {
     struct zkl_session *session = &client->session;
+    if (zkl_client_produce_children(client)) return true;
     for (;;) {
         if (zkl_session_take_news(session, &client->event)) return true;
         if (zkl_pendings_take_early(&client->pendings, &client->event)) return true;

@@ -82,6 +82,7 @@ struct zkl_client {
     bool event_ready;
     size_t held_link;          /* whose input the event's slices are in; ZKL_LINK_COUNT: none */
     struct zkl_watch *pinned;  /* whose path the event shows */
+    int64_t parent_zxid;       /* of the event for watches.parent */
     bool end_said;
 
     uint8_t close_frame[ZKL_CLOSE_FRAME_SIZE];
@@ -136,6 +137,8 @@ int zkl_client_queue_remove_watches(struct zkl_client *client, struct zkl_slice 
 
 /* replies.c: one whole frame of a link; true: client->event was made. */
 bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_slice body);
+/* Reports the change of children that `watches.parent` stands for. true: client->event was made. */
+bool zkl_client_produce_children(struct zkl_client *client);
 /* A REPLY for `pending`, which leaves. */
 void zkl_client_reply(struct zkl_client *client, struct zkl_pending *pending, int32_t code);
 /* One reference less to a watch; the server is told when the last one on its path goes. */

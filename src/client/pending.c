@@ -249,12 +249,19 @@ void zkl_pendings_compact(struct zkl_pendings *pendings)
 
 /* Servers of 3.8 keep one mode per path: a one-shot watch would replace the lasting one there and
  * take it along when it fires. The lasting one serves both. Which there is, is known now that
- * everything before this request is on its way, and nothing else will be. */
-static void settle_watch_flag(struct zkl_pending *pending, uint32_t link)
+ * everything before this request is on its way, and nothing else will be.
+ *
+ * A recursive watch likewise serves a persistent one, unless the server is known to keep both. */
+static void settle_watch_flag(struct zkl_pending *pending, uint32_t link, bool mixes_watches)
 {
     if (pending->watch == NULL) return;
     if (pending->op == ZKL_OP_ADD_WATCH) {
-        zkl_watch_armed(pending->watch, link, pending->watch_kind);
+        bool is_recursive = pending->watch_kind == ZKL_KIND_RECURSIVE ||
+                            (!mixes_watches && zkl_watch_is_recursive(pending->watch, link));
+        zkl_watch_armed(pending->watch, link,
+                        is_recursive ? ZKL_KIND_RECURSIVE : ZKL_KIND_PERSISTENT);
+        pending->frame[pending->frame_size - 1] = /* the low byte of the mode */
+            is_recursive ? ZKL_ADD_RECURSIVE : ZKL_ADD_PERSISTENT;
         return;
     }
     pending->flagged = !zkl_watch_is_served(pending->watch, link, pending->watch_kind);
@@ -263,7 +270,7 @@ static void settle_watch_flag(struct zkl_pending *pending, uint32_t link)
 
 static void show(struct zkl_pendings *pendings, struct zkl_pending *pending, uint32_t link)
 {
-    settle_watch_flag(pending, link);
+    settle_watch_flag(pending, link, pendings->mixing_link == link);
     pending->place = ZKL_PLACE_SHOWN;
     pendings->run_last = pending;
 }

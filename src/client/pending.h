@@ -81,6 +81,7 @@ struct zkl_pendings {
     struct zkl_slice run;
     struct zkl_pending *run_last;
     size_t run_sent;       /* bytes of the queue's head that were sent already */
+    uint32_t mixing_link;  /* its server has shown that it keeps all kinds of watch on a path */
 };
 
 /* Whether the opcode is known to change no data. That includes sync and the requests about watches. */

@@ -119,6 +119,29 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
 
 /* --- out of band ------------------------------------------------------------ */
 
+bool zkl_client_produce_children(struct zkl_client *client)
+{
+    struct zkl_watch *watch = client->watches.parent;
+    if (watch == NULL) return false;
+    client->watches.parent = NULL;
+    struct zkl_slice path = { watch->path, watch->path_size };
+    uint32_t kinds = zkl_watches_match(&client->watches, path, ZKL_WATCH_CHILDREN);
+    if (kinds == 0) { /* removed during the child's event */
+        zkl_watches_unpin(&client->watches, watch);
+        return false;
+    }
+    client->event = (struct zkl_event) {
+        .kind = ZKL_EVENT_WATCH,
+        .type = ZKL_WATCH_CHILDREN,
+        .kinds = kinds,
+        .path = path,
+        .zxid = client->parent_zxid,
+    };
+    (void)zkl_client_strip_chroot(client, &client->event.path);
+    client->pinned = watch;
+    return true;
+}
+
 static bool take_watch_event(struct zkl_client *client, size_t index, struct zkl_reader *reader,
                              int64_t zxid)
 {
@@ -134,7 +157,12 @@ static bool take_watch_event(struct zkl_client *client, size_t index, struct zkl
         return fail(client, index, "watch event before any watch was set");
     }
     uint32_t kinds = zkl_watches_match(&client->watches, record.path, record.type);
-    if (kinds == 0) return false; /* normal after unwatch */
+    /* ZooKeeper 3.9 added both the zxid of an event and several kinds of watch on one path. */
+    uint32_t link = client->session.attempts[index].link;
+    if (zxid > 0) client->pendings.mixing_link = link;
+    zkl_watches_note_event(&client->watches, &record, link, client->pendings.mixing_link == link);
+    client->parent_zxid = zxid > 0 ? zxid : 0;
+    if (kinds == 0) return zkl_client_produce_children(client); /* normal after unwatch */
     client->event = (struct zkl_event) {
         .kind = ZKL_EVENT_WATCH,
         .type = record.type,

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/memory.h"
-#include "wire/codec.h"
 
 void zkl_watches_init(struct zkl_watches *watches, const struct zkl_allocator *allocator,
                       size_t pair_max, const struct zkl_hash_key *key)
@@ -203,15 +202,20 @@ static uint32_t kinds_ended_by(int32_t type)
 
 static const struct zkl_slice no_chroot = { NULL, 0 };
 
+/* `path` is not the root. */
+static struct zkl_slice parent_of(struct zkl_slice path)
+{
+    do path.size--;
+    while (path.size > 0 && path.base[path.size] != '/');
+    return (struct zkl_slice) { path.base, path.size > 0 ? path.size : 1 };
+}
+
 static bool any_recursive_above(const struct zkl_watches *watches, struct zkl_slice path)
 {
     while (path.size > 1) {
-        do path.size--;
-        while (path.size > 0 && path.base[path.size] != '/');
-        struct zkl_slice parent = { path.base, path.size > 0 ? path.size : 1 };
-        const struct zkl_watch *watch = zkl_watches_find(watches, no_chroot, parent);
+        path = parent_of(path);
+        const struct zkl_watch *watch = zkl_watches_find(watches, no_chroot, path);
         if (watch != NULL && watch->counts[bit_number(ZKL_KIND_RECURSIVE)] > 0) return true;
-        if (path.size == 0) break;
     }
     return false;
 }
@@ -237,6 +241,21 @@ uint32_t zkl_watches_match(struct zkl_watches *watches, struct zkl_slice path, i
         kinds |= ZKL_KIND_RECURSIVE;
     }
     return kinds;
+}
+
+void zkl_watches_note_event(struct zkl_watches *watches, const struct zkl_watch_event *event,
+                            uint32_t link, bool mixes_watches)
+{
+    bool is_listed = event->type == ZKL_WATCH_CREATED || event->type == ZKL_WATCH_DELETED;
+    if (!is_listed || event->path.size == 1) return;
+    struct zkl_watch *watch = zkl_watches_find(watches, no_chroot, parent_of(event->path));
+    if (watch == NULL || !zkl_watch_is_recursive(watch, link)) return;
+    uint32_t replaced = ZKL_KIND_PERSISTENT | ZKL_KIND_CHILD;
+    if (mixes_watches) replaced = ZKL_KIND_PERSISTENT & ~watch->armed;
+    if (counted_kinds(watch) & replaced) {
+        watch->pins++;
+        watches->parent = watch;
+    }
 }
 
 /* --- after a reconnection --------------------------------------------------- */
@@ -322,6 +341,11 @@ bool zkl_watch_is_served(const struct zkl_watch *watch, uint32_t link, uint32_t 
     uint32_t servers = ZKL_KIND_PERSISTENT;
     if (kind & (ZKL_KIND_DATA | ZKL_KIND_EXIST)) servers |= ZKL_KIND_RECURSIVE;
     return (watch->armed & servers) != 0;
+}
+
+bool zkl_watch_is_recursive(const struct zkl_watch *watch, uint32_t link)
+{
+    return watch->armed_link == link && (watch->armed & ZKL_KIND_RECURSIVE) != 0;
 }
 
 void zkl_watch_armed(struct zkl_watch *watch, uint32_t link, uint32_t kind)

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "wire/codec.h"
 #include "zklua/client.h"
 
 enum {
@@ -35,6 +36,7 @@ struct zkl_watches {
     struct zkl_allocator allocator;
     struct zkl_map map;
     struct zkl_list asked, unasked, gaps;
+    struct zkl_watch *parent; /* pinned: the user is to be told that its children have changed */
     struct zkl_hash_key key;
     size_t pair_max;
     size_t pair_count;     /* (path, kind) pairs that count */
@@ -63,6 +65,10 @@ void zkl_watches_drop(struct zkl_watches *watches, struct zkl_watch *watch);
 
 /* Which kinds an event of the server concerns; one-shot kinds among them are gone. */
 uint32_t zkl_watches_match(struct zkl_watches *watches, struct zkl_slice path, int32_t type);
+/* Sets `parent` if `event` is the only sign that the children of a watched node have changed.
+ * That is so where the server has a recursive watch in place of the other kinds. */
+void zkl_watches_note_event(struct zkl_watches *watches, const struct zkl_watch_event *event,
+                            uint32_t link, bool mixes_watches);
 
 /* The link is gone and its server with it. */
 void zkl_watches_forget_server(struct zkl_watches *watches);
@@ -76,6 +82,8 @@ void zkl_watches_take_piece(struct zkl_watches *watches, size_t path_bytes_max, 
 /* Whether the server of `link` has a lasting watch on the path whose events serve a one-shot
  * watch of `kind` too. */
 bool zkl_watch_is_served(const struct zkl_watch *watch, uint32_t link, uint32_t kind);
+/* Whether the server of `link` has a recursive watch on the path, or is about to get one. */
+bool zkl_watch_is_recursive(const struct zkl_watch *watch, uint32_t link);
 /* addWatch is on its way on `link`: what is sent behind it can count on it. */
 void zkl_watch_armed(struct zkl_watch *watch, uint32_t link, uint32_t kind);
 /* It was refused. */

@@ -120,7 +120,7 @@ describe("a watch", function()
         w:ask(w.add_watch, "/a/b")
         w:ask(w.add_watch, "/a/b", true)
         assert.are.equal(5, w.client:info().watches)
-        w:feed(world.watch_frame(case[1], case[2]))
+        w:feed(world.watch_frame(case[1], case[2], 7))
         local events = w:drain()
         assert.are.equal(case[3], events[1] and events[1].kinds)
         assert.is_nil(events[2])
@@ -183,6 +183,21 @@ describe("a watch", function()
         w:feed(world.watch_frame(event, "/a"))
         assert.are.same({ ("watch %d /a"):format(event) }, w:events())
         assert.are.equal(1, w.client:info().watches)
+      end)
+    end
+
+    for _, zxid in ipairs({ false, 7 }) do
+      it("a persistent one is sent as recursive beside that, unless an event had a zxid: " .. tostring(zxid), function()
+        w:ask(w.add_watch, "/a", true)
+        w:feed(world.watch_frame(type.changed, "/a", zxid or nil))
+        w:drain()
+        assert(w:add_watch("/a"))
+        local taken = w:take()[1]
+        assert.are.equal(zxid and 0 or 1, taken.request.kind or 0)
+        w:answer(taken)
+        w:drain()
+        w:feed(world.watch_frame(type.deleted, "/a/b", zxid or nil))
+        assert.are.same({ "watch 2 /a/b", not zxid and "watch 4 /a" or nil }, w:events())
       end)
     end
 
