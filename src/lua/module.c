@@ -128,6 +128,22 @@ static int core_forks(lua_State *L)
     return 1;
 }
 
+/* The lines of a few frames, so that the calls of a helper function are told apart. In Lua this
+ * would cost a table for each frame. */
+static int core_call_site(lua_State *L)
+{
+    enum { FRAMES_MAX = 4 };
+    int level = (int)luaL_checkinteger(L, 1);
+    uint32_t site = 0;
+    lua_Debug frame;
+    for (int i = 0; i < FRAMES_MAX && lua_getstack(L, level + i, &frame); i++) {
+        lua_getinfo(L, "l", &frame);
+        site = site * UINT32_C(65599) + (uint32_t)frame.currentline;
+    }
+    lua_pushinteger(L, (lua_Integer)(site & INT32_MAX));
+    return 1;
+}
+
 /* Lua's own function of this name is not there inside of nginx. */
 static int core_isyieldable(lua_State *L)
 {
@@ -270,6 +286,7 @@ static const luaL_Reg functions[] = {
     { "private_file", zkl_private_file },
     { "write_stderr", core_write_stderr },
     { "forks", core_forks },
+    { "call_site", core_call_site },
     { "spawn", zkl_spawn_guarded },
     { "isolate_socket", zkl_isolate_socket },
     { "isolate_loop", zkl_isolate_loop },

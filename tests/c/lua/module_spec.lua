@@ -216,7 +216,8 @@ describe("zklua.core", function()
       names[#names + 1] = name
     end
     table.sort(names)
-    assert.equal("_VERSION acl begin_call catch_ctrl_c check_path client codes ctrl_c_came decode_base64 digest_id "
+    assert.equal("_VERSION acl begin_call call_site "
+      .. "catch_ctrl_c check_path client codes ctrl_c_came decode_base64 digest_id "
       .. "drain encode_base64 forks format_zxid gunzip hostname invisible is_private is_quorum "
       .. "is_trusted "
       .. "isolate_loop isolate_socket isyieldable leave_ctrl_c lock lookup majority member_reasons mix now "
