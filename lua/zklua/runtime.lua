@@ -71,7 +71,7 @@ function M.new(options)
     tasks = setmetatable({}, { __mode = "k" }), -- coroutine, or a host's visitor -> task
     insides = setmetatable({}, { __mode = "k" }), -- coroutine of the program's -> its waits
     task_count = 0, -- so far
-    wait_count = 0, -- calls so far that may wait; see client/mirror.lua
+    wait_count = 0, -- calls so far that may wait, except during a refresh; see client/mirror/fields.lua
     connections = {}, -- those that are open -> number
     unconnected_clients = {}, -- see session/messages.lua
     connection_count = 0, -- so far
@@ -310,7 +310,10 @@ end
 --- Raises where nothing can wait, before anything has begun. Then message and code, where its waits
 --- must end. It suspends a task whose lease is in doubt.
 function Runtime:waiter(what)
-  self.wait_count = self.wait_count + 1
+  local refresher = self.scheduler.refresher
+  if not (refresher and refresher.is_refreshing) then
+    self.wait_count = self.wait_count + 1
+  end
   if self.dropped[1] then
     clean_up(self.dropped)
   end

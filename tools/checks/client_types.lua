@@ -73,6 +73,7 @@ function Client:names_below(path, options) end
 
 --- runtime.lua
 ---@class zklua.Runtime
+---@field wait_count integer
 ---@field warned { keys: table<string, true>, count: integer }
 ---@field break_spin fun(self: zklua.Runtime)
 ---@field cancel_tasks fun(self: zklua.Runtime, message: string): zklua.Task[]
