@@ -44,7 +44,7 @@ local function search(word)
   return table.concat(lines, "\n") .. "\n"
 end
 
-assert(nodes:ready()) -- until then the list is empty
+assert(nodes:ready())
 print("standing by")
 c:election("/search/master", { mode = "static", id = address }):campaign(function(term)
   local server = http.serve(address, search)

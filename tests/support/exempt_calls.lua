@@ -16,7 +16,10 @@ local GROUPS = {
   ]],
   ["it answers from memory"] = [[
     zk.prometheus Client:state Client:server Client:session Client:metrics Client:resolve Live:get Live:age
-    Cache:get Cache:children Cache:pairs Cache:list Cache:skipped Cache:age Held:valid_until Partition:mine
+    Cache:age Held:valid_until Partition:mine
+  ]],
+  ["it waits only for the initial load, as Cache:get does"] = [[
+    Cache:children Cache:pairs Cache:list Cache:skipped
   ]],
   ["it changes only the client's state; any request follows in the background"] = [[
     Client:on Client:unwatch Stream:detach Stream:close Live:close Cache:close CacheChanges:close Changes:close

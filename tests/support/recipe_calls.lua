@@ -246,6 +246,9 @@ end, except = { default_limit = "its options are for `cache:ready`, which has no
 }, function(c, given) return load(assert(c:cache("/n", given))) end)
 
 add("Cache:ready", {}, function(c, given) return load(assert(c:cache("/n")), given.timeout) end)
+add("Cache:get", { before = create("/n/a", "a"), limit = "wait" }, function(c, given)
+  return assert(c:cache("/n", given)):get("/a")
+end)
 
 local RETURNS_AT_ONCE = "it returns at once and loads in the background; other rows wait for that"
 local function at_once(background)

@@ -2,6 +2,7 @@
 --- from the server or from a neighbour, puts its nodes in.
 ---
 --- Paths are relative to the cached node, which is "/".
+local call_site = require("zklua.core").call_site
 local colon = require "zklua.base.colon"
 local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
@@ -14,12 +15,12 @@ local sorted_keys = require "zklua.base.sorted_keys"
 local sorted_set = require "zklua.base.sorted_set"
 local stream_class = require "zklua.base.stream_class"
 local streams = require "zklua.client.stream"
+local versions = require "zklua.client.mirror.versions"
 
 local M = {}
 
 --- Nodes in a cache; with more, reading it fails with LIMIT.
 local NODES_MAX = 1000000
-local SHOWN = { stale = true, error = true, revision = true }
 --- Changes a listener may be behind; then it gets a snapshot instead.
 local BEHIND_MAX = 10000
 --- Children that are sorted again after a change; the order of more is kept up to date.
@@ -194,11 +195,68 @@ end
 
 local Cache = { age = mirrors.methods.age, close = mirrors.methods.close }
 
--- The state, for a read whose result the program may iterate over.
-local function for_listing(handle)
+local function read_revision(cache)
+  cache.refresh()
+  return versions.read(cache.versions, cache.revision, call_site(3))
+end
+
+--- The program reads the contents, from the function at `level` of the caller's stack.
+function M.note_read(cache, level)
+  local own = cache.versions
+  versions.hold(own, cache.revision, own.site and call_site(level + 1))
+end
+
+local SHOWN = { stale = true, error = true, revision = read_revision }
+
+-- Waits for the initial load, within the limits that the cache was opened with. True, or nil, message, CODE.
+local function await_load(cache, handle, deadline)
+  local limits = cache.ready_limits or {}
+  deadline = deadlines.earlier(deadline, cache.runtime:deadline(limits.timeout))
+  deadline = deadlines.earlier(deadline, limits.deadline)
+  if cache.refusal and not cache.loaded then
+    cache:retry_now()
+  end
+  while not cache.loaded do
+    if limits.fail_fast and not cache.ended and not cache.connection.session.connected then
+      return cache.connection:failed("NOTCONNECTED", nil, "cache", cache.path)
+    end
+    local ok, message, code = cache:wait_change(cache.revision, deadline, handle)
+    if not ok then
+      return nil, message, code
+    end
+  end
+  return true
+end
+
+-- The same for a read, which has the time limit of any call, and fails where it cannot wait.
+local function load_for_read(cache, handle)
+  if not cache.ended and not (cache.connection and cache.runtime.scheduler.waiting()) then
+    return nil, ("NOTCONNECTED: cache %s is not loaded yet, and this read cannot wait; call cache:ready first")
+      :format(cache.path), "NOTCONNECTED"
+  end
+  return await_load(cache, handle, (cache.connection:limits(cache.ready_limits)))
+end
+
+-- The state for a read of its contents, or nil, message, CODE. `is_listing`: the program may iterate over the result.
+local function contents(handle, is_listing)
   local cache = handle._state
-  cache.refresh(true)
+  cache.refresh(is_listing)
+  if not cache.loaded then
+    local ok, message, code = load_for_read(cache, handle)
+    if not ok then
+      return nil, message, code
+    end
+  end
+  M.note_read(cache, 3)
   return cache
+end
+
+local function absent(path, message, code)
+  paths.check(path, "path")
+  if code then
+    return nil, message, code
+  end
+  return nil
 end
 
 --- Data and stat from memory; nil for an absent node.
@@ -206,16 +264,16 @@ function Cache:get(path, surplus)
   if surplus then -- checked here, which costs less than colon.lua
     ignored.argument(self, "cache:get", 2, surplus, path)
   end
-  local cache, node = path and self._state, nil -- none: called with a dot
-  if cache then
-    cache.refresh()
-    node = cache.nodes[path]
+  local cache, message, code = path and self._state or paths.check(path, "path"), nil, nil -- none: called with a dot
+  cache.refresh()
+  if cache.versions.held ~= cache.revision or cache.versions.site or not cache.loaded then -- else nothing is to be done
+    cache, message, code = contents(self)
   end
+  local node = cache and cache.nodes[path]
   if node then
     return node.data, node.stat
   end
-  paths.check(path, "path")
-  return nil
+  return absent(path, message, code)
 end
 
 --- Sorted names from memory; nil for an absent node. The same table until they change, or its length does.
@@ -223,11 +281,10 @@ function Cache:children(path, surplus)
   if surplus then
     ignored.argument(self, "cache:children", 2, surplus, path)
   end
-  local cache = path and for_listing(self) -- none: called with a dot
+  local cache, message, code = contents(path and self or paths.check(path, "path"), true)
   local node = cache and cache.nodes[path]
   if not node then
-    paths.check(path, "path")
-    return nil
+    return absent(path, message, code)
   elseif not node.names or #node.names ~= node.count or not node.names[1] and node.count > 0 then
     node.names = cache:iterable(readable.names(new_names(node)))
   end
@@ -236,8 +293,10 @@ end
 
 --- All nodes sorted by path, { path, name, data, stat }: the same table until `revision` or its length changes.
 function Cache:list()
-  local cache = for_listing(self)
-  if not cache.listed or #cache.listed ~= cache.count or not cache.listed[1] and cache.count > 0 then
+  local cache, message, code = contents(self, true)
+  if not cache then
+    return nil, message, code
+  elseif not cache.listed or #cache.listed ~= cache.count or not cache.listed[1] and cache.count > 0 then
     cache.listed = new_list(cache)
   end
   return cache.listed
@@ -245,13 +304,19 @@ end
 
 --- The sorted paths of the nodes that are left out because they cannot be read.
 function Cache:skipped()
-  local cache = for_listing(self)
+  local cache, message, code = contents(self, true)
+  if not cache then
+    return nil, message, code
+  end
   return cache:iterable(readable.names(sorted_keys(cache.skipped)))
 end
 
 --- for path, node in cache:pairs(): as it was when the loop began.
 function Cache:pairs()
-  local cache = for_listing(self)
+  local cache, message, code = contents(self, true)
+  if not cache then
+    return nil, message, code
+  end
   local all, i = sorted_nodes(cache), 0
   return cache:iterable(function()
     i = i + 1
@@ -265,31 +330,21 @@ end
 function Cache:ready(timeout)
   local cache = self._state
   cache.refresh()
-  local limits = cache.ready_limits or {}
-  local deadline = deadlines.earlier(cache.runtime:deadline(timeout), cache.runtime:deadline(limits.timeout))
-  deadline = deadlines.earlier(deadline, limits.deadline)
-  if cache.refusal and not cache.loaded then
-    cache:retry_now()
-  end
-  while not cache.loaded do
-    if limits.fail_fast and not cache.ended and not cache.connection.session.connected then
-      return cache.connection:failed("NOTCONNECTED", nil, "cache", cache.path)
-    end
-    local ok, message, code = cache:wait_change(cache.revision, deadline, self)
-    if not ok then
-      return nil, message, code
-    end
-  end
-  return true
+  return await_load(cache, self, cache.runtime:deadline(timeout))
 end
 
 local Changes = stream_class()
 
 --- The next change; calling the stream does the same. A snapshot holds `nodes`, as list() does.
 function Changes:next(timeout)
-  local queue = self._queue
-  self._cache.refresh()
-  return queue:next(queue.runtime:deadline(timeout), "the changes of a cache", self)
+  local queue, cache = self._queue, self._cache
+  cache.refresh()
+  local change, message, code = queue:next(queue.runtime:deadline(timeout), "the changes of a cache", self)
+  if not change then
+    return nil, message, code
+  end
+  versions.hold(cache.versions, queue:size() == 0 and cache.revision or cache.versions.held)
+  return change
 end
 
 function Changes:close()
@@ -305,7 +360,8 @@ end
 
 --- A stream: "snapshot", then "added", "changed", "removed", in order; never a gap.
 function Cache:changes()
-  local cache = for_listing(self)
+  local cache = self._state
+  cache.refresh(true)
   local queue = streams.new_queue(cache.runtime)
   if cache.ended then
     queue.closed = true

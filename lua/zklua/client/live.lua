@@ -1,6 +1,8 @@
 --- A live value: what a node holds, always the newest known. A persistent watch says that
 --- something changed, a read says what it is now; several changes in a row cost one read.
+local call_site = require("zklua.core").call_site
 local colon = require "zklua.base.colon"
+local fields = require "zklua.client.mirror.fields"
 local mirrors = require "zklua.client.mirror"
 local check = require "zklua.base.check"
 local readable = require "zklua.base.readable"
@@ -13,7 +15,8 @@ local unpack = require("zklua.base.compat").unpack
 local M = {}
 
 local OPTIONS = check.kinds({ default = "string" })
-local SHOWN = { exists = true, data = true, stat = true, stale = true, error = true, revision = true }
+local SHOWN = { exists = fields.read, data = fields.read, stat = fields.read, revision = fields.read, stale = true,
+  error = true }
 
 -- Whether a reading differs from what is known. After a gap it often does not.
 local function is_new(value, data, stat)
@@ -32,6 +35,8 @@ function M.put(value, data, stat)
   else
     value.exists, value.data, value.stat = false, value.default, nil
   end
+  local revision = value.revision + (new and 1 or 0) -- the caller announces it
+  value.newest = { exists = value.exists, data = value.data, stat = value.stat, revision = revision }
   return new
 end
 
@@ -68,9 +73,10 @@ local function compare(value, path, stat)
   end
 end
 
--- Returns data and stat for the program. No later wait is woken for this revision, and the next read begins a new pair.
-local function hand_out(value)
-  value.is_unseen, value.last_field, value.pin = false, false, false
+-- Returns data and stat for the program. No later wait is woken for this revision, and the fields show it too.
+local function hand_out(value, site)
+  value.is_unseen = false
+  fields.show_newest(value, site)
   return value.data, value.stat
 end
 
@@ -80,7 +86,7 @@ local Live = { age = mirrors.methods.age, close = mirrors.methods.close }
 function Live:get()
   local value = self._state
   value.refresh()
-  return hand_out(value)
+  return hand_out(value, value.versions.site and call_site(2))
 end
 
 --- Waits until predicate(data, stat) is true; without one, for the next change. Data is false
@@ -137,7 +143,8 @@ end
 --- Makes a live value of a state of mirror.lua.
 function M.begin(value, default)
   value.exists, value.data, value.default = false, default, default
-  value.describe = describe
+  value.describe, value.newest = describe, { exists = false, data = default, revision = 0 }
+  fields.begin(value)
 end
 
 --- What the user holds. For `find` see mirror.lua.

@@ -11,13 +11,11 @@ local in_order = require "zklua.base.in_order"
 local nodes = require "zklua.client.nodes"
 local streams = require "zklua.client.stream"
 local updater = require "zklua.client.mirror.updater"
+local versions = require "zklua.client.mirror.versions"
 local warn_if_forked = require "zklua.client.fork_warning"
 local wrong = require "zklua.base.wrong"
 
 local LEASE_REUSE = 0.1 -- seconds for which reads of `stale` do not ask the session again
-local GAP_MIN = 1e-4 -- seconds; shorter gaps between two reads count as equal
-local BURST = 0.05 -- seconds: the shortest gap that is a blocking call, and the longest burst of reads after it
-local PARTNERS = { data = "stat", stat = "data" }
 
 local Mirror = {}
 Mirror.__index = Mirror
@@ -36,14 +34,7 @@ function M.state(runtime, path, what)
     stale_since = core.now(),
     refresh = nothing, -- every read of the handle calls it first
     is_unseen = false, -- a refresh has made a revision, and the program has not had `data` since
-    last_field = false, -- the one that was read last; see refresh_between_pairs
-    first_field = false, -- of the present series of reads that alternate
-    read_at = 0, -- of the last read in that series
-    has_refreshed = false, -- that read did
-    gap = 0, -- seconds between that read and the one before it
-    wait_count = 0, -- of the runtime, at that read
-    data_at = 0, -- of the last read of `data`
-    is_data_second = false, -- it came straight after `stat`
+    versions = versions.new(runtime),
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -170,7 +161,7 @@ end
 function Mirror:announce()
   self.revision = self.revision + 1
   local is_refreshing = self.refresher and self.refresher.is_refreshing
-  self.is_unseen, self.pin = is_refreshing or self.is_unseen, is_refreshing and self.pin
+  self.is_unseen, self.view = is_refreshing or self.is_unseen, is_refreshing and self.view -- see mirror/fields.lua
   self:wake()
 end
 
@@ -248,44 +239,9 @@ local function describe(handle)
     or seconds and (", stale for %.0f s"):format(seconds) or "")
 end
 
--- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
--- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
--- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
--- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. Other fields may be read in
--- between, unless `data` came straight after `stat`. If a blocking call splits a pair, `pin` keeps its revision for the
--- burst of reads that follows, even if one of them refreshes. A later split replaces the pin, unless preemption has
--- caused it: a busy loop would get one field from each pin.
-local function refresh_between_pairs(state, key)
-  local runtime, now, last = state.runtime, core.now(), state.last_field
-  local gap = math.max(now - state.read_at, GAP_MIN)
-  local has_waited = state.wait_count ~= runtime.wait_count
-  if not has_waited and last == PARTNERS[key] then
-    state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
-  elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST
-    and (last == "stat" or not state.is_data_second) then
-    state.has_refreshed = state.has_refreshed and last == "stat"
-  else
-    state.first_field, state.has_refreshed = key, true
-  end
-  if state.has_refreshed then
-    state.refresh()
-  elseif gap >= BURST and not (state.pin and state.pin.preempted_for() > gap - BURST / 2) then
-    state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
-      ends = now + BURST }
-  end
-  if state.pin and core.now() - state.read_at > BURST / 10 then -- restart after a delay, to time only the next gap
-    state.pin.preempted_for = state.refresher.start_preemption_timer()
-  end
-  state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
-  state.gap = gap
-  if key == "data" then
-    state.data_at, state.is_data_second = state.read_at, last == "stat" and gap == GAP_MIN
-  end
-end
-
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field
 --- of his own in its place would hide it for good. `find(key)` gives the state, where nobody keeps it up
---- to date but who looks at it.
+--- to date but who looks at it. A function in `shown` reads its field from the state.
 function M.handle(state, methods, shown, find)
   local handle = { _state = not find and state or nil }
   handle._guard = not find and state.runtime:when_dropped(function()
@@ -293,28 +249,18 @@ function M.handle(state, methods, shown, find)
   end) or nil
   return setmetatable(handle, {
     __index = function(_, key)
-      if shown[key] then
-        if find then
-          return find(key)[key]
-        end
-        local pin, began = state.pin, state.pin and core.now()
-        if state.refresher and PARTNERS[key] then
-          refresh_between_pairs(state, key)
-        else
-          state.refresh()
-        end
-        if state.pin and (state.has_refreshed or not PARTNERS[key]) then -- 500 pairs end it: that is a preempted loop
-          state.pin = began < pin.ends and pin
-          pin.ends = pin.ends + core.now() - began - (state.last_field == PARTNERS[key] and GAP_MIN or 0)
-        end
-        local view = key ~= "error" and state.pin or state
-        state.last_field = key
+      local read = shown[key]
+      if read and read ~= true then
+        return (read(find and find(key) or state, key)) -- it counts on this frame
+      elseif read and find then
+        return find(key)[key]
+      elseif read then
+        state.refresh()
         if key == "stale" then
+          state.view = false -- the answer is about the newest revision
           return stale_since(state) ~= nil
-        elseif key == "data" and view.revision == state.revision then
-          state.is_unseen = false
         end
-        return view[key]
+        return state[key]
       elseif key == "_state" then
         return find(key)
       end

@@ -16,6 +16,7 @@ local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retainers = require "zklua.base.retainer"
 local shelves = require "zklua.nginx.shelf"
+local wrong = require "zklua.base.wrong"
 
 --- Seconds without news of the reader after which what it has put on the shelf may be old.
 local FRESH = 1
@@ -23,8 +24,8 @@ local FRESH = 1
 --- Handles of existing nodes that are kept for the next call with the same path.
 local HANDLES_MAX = 1000
 
---- Where a strict live value finds `exists` before the first load: it is neither true nor false.
-local UNKNOWN = {}
+--- The fields of a live value that have no answer before the first load.
+local NEEDS_LOAD = { data = true, exists = true, stat = true }
 
 local Copies = {}
 Copies.__index = Copies
@@ -32,19 +33,18 @@ Copies.__index = Copies
 local M = {}
 
 ---@param roots string[]  the subtrees that are followed
----@param is_strict boolean|nil  reads fail until their subtree is loaded
 ---@param kept zklua.nginx.KeepLastStore|nil  what replicas have besides the cached nodes
-function M.new(runtime, shelf, roots, is_strict, kept)
+function M.new(runtime, shelf, roots, kept)
   local firsts = {}
   for _, root in ipairs(roots) do
-    firsts[root] = first_loads.new(runtime, shelf, root, is_strict)
+    firsts[root] = first_loads.new(runtime, shelf, root)
   end
   return setmetatable({ runtime = runtime, shelf = shelf, roots = roots,
     caches = retainers.weak_table(), values = retainers.weak_table(),
     handles = retainers.new(HANDLES_MAX, function(kept_handle)
       return shelf:has(kept_handle.path)
     end),
-    firsts = firsts, is_strict = is_strict, overlay = kept and kept.seconds > 0 and kept:overlay(),
+    firsts = firsts, overlay = kept and kept.seconds > 0 and kept:overlay(),
     copies = retainers.weak_table(), -- by path, for as long as there is a handle
     unloaded = retainers.weak_table(), -- those of them that are new, or wait for ZooKeeper
     finders = setmetatable({}, { __mode = "k" }), -- of live values
@@ -172,14 +172,14 @@ local function keep(self, kind, path, handle)
   return handle
 end
 
--- Has these methods wait for the first load, or fail without it.
-local function guard(first, path, handle, names)
+-- Has these methods wait for the first load. Without it they fail, unless `is_optional`.
+local function guard(first, path, handle, names, is_optional)
   for _, name in ipairs(names) do
     local method = handle[name]
     rawset(handle, name, function(this, argument, surplus)
       if not first.is_over and this == handle then
         local ok, message, code = first:await(path)
-        if not ok then
+        if not ok and not is_optional then
           return nil, message, code
         end
       end
@@ -188,12 +188,14 @@ local function guard(first, path, handle, names)
   end
 end
 
--- The same for a field, which cannot fail: `error` has the message. Returns whether the read can go on.
+-- The same for a field, which cannot return a failure: `error` has the message.
 local function guard_field(first, state, key)
   if key ~= "_state" and (not first.is_over or state.error) then
     state.error = select(2, first:await(state.path))
+    if state.error and NEEDS_LOAD[key] then
+      wrong(state.error .. "; to handle that without an error, call live:get")
+    end
   end
-  return not state.error
 end
 
 -- The methods that never wait for the copy. `as_is` is a handle of the copy as it is.
@@ -206,6 +208,7 @@ local function add_reads(self, copy, handle, as_is)
     if not path or catch_up(self, copy) then
       return get(as_is, path)
     end
+    cached.note_read(state, 2)
     return shelf:node(shelves.outside(state.path, paths.check(path, "path")))
   end)
   rawset(handle, "children", function(_, path, surplus)
@@ -215,6 +218,7 @@ local function add_reads(self, copy, handle, as_is)
     if not path or demand(self, copy) then
       return children(as_is, path)
     end
+    cached.note_read(state, 2)
     local names = shelf:children(shelves.outside(state.path, paths.check(path, "path")))
     return names and readable.names(names)
   end)
@@ -275,14 +279,14 @@ local function new_cache(self, kind, path)
   end)
   if kind == "caches" then
     add_reads(self, copy, handle, as_is)
-    guard(first, path, handle, { "age", "changes", "children", "get", "list", "pairs", "skipped" })
+    guard(first, path, handle, { "children", "get", "list", "pairs", "skipped" })
+    guard(first, path, handle, { "age", "changes" }, not self.shelf.is_strict)
   end
   add_ready(self, copy, handle, as_is)
   return keep(self, kind, path, handle)
 end
 
--- Before a live value's function is called with "no such node", the load is awaited. With `strict`, for as long as the
--- call may take.
+-- Before a live value's function is called, the load is awaited for as long as the call may take.
 local function add_waits(first, value, handle)
   local wait, each = handle.wait, handle.each
   local function await(deadline)
@@ -337,11 +341,11 @@ local function new_live(self, path)
   self.finders[find] = value
   local first = self.firsts[root]
   local handle = live.handle(value, function(key)
-    local is_readable = guard_field(first, value, key)
-    find(key)
-    return not is_readable and key == "exists" and UNKNOWN or value
+    guard_field(first, value, key)
+    return find(key)
   end)
-  guard(first, path, handle, { "age", "get" })
+  guard(first, path, handle, { "get" })
+  guard(first, path, handle, { "age" }, not shelf.is_strict)
   add_waits(first, value, handle)
   return keep(self, "values", path, handle)
 end
@@ -371,7 +375,7 @@ local function end_first_second(self)
   end
   if core.now() >= deadline then
     self.has_waited = true
-    first_loads.warn(self.runtime, self.shelf, self.roots, self.is_strict)
+    first_loads.warn(self.runtime, self.shelf, self.roots)
   end
 end
 

@@ -271,7 +271,7 @@ function Ensemble:start(given)
     -- A privileged agent has no worker id. It runs as root, so the workers could not read a file that it has written.
     self.is_passive = self.file and not ngx.worker.id()
     restore(self.runtime, shelf, roots, not self.is_passive and self.file or nil, self.kept)
-    self.copies, self.reader = copies.new(self.runtime, shelf, roots, own.strict, self.kept), readers.new(self)
+    self.copies, self.reader = copies.new(self.runtime, shelf, roots, self.kept), readers.new(self)
     timers.every(TURN, turn, self)
     timers.start(turn, self)
     timers.on_exit(function()

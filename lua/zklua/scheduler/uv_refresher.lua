@@ -6,7 +6,6 @@
 ---
 --- A daemon must therefore not call the program's functions. Use `scheduler.background` for one that does.
 local core = require "zklua.core"
-local uv = require("zklua.scheduler.uv_load").luv
 
 local now = core.now
 
@@ -28,7 +27,6 @@ local REFUSALS_MAX, REFUSED_SECONDS_MAX = 2, 10
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
 ---@field reader fun(forks: integer, on_forked: fun()): zklua.Refresh
 ---@field add_user fun(): fun()  the timer runs until each user has called the result
----@field start_preemption_timer fun(): fun(): number
 
 local M = {}
 
@@ -77,16 +75,6 @@ local function is_iterating(iterables)
   return false
 end
 
--- The result returns for how many seconds the process has been preempted since this call; 0 if a thread has blocked.
----@return fun(): number
-local function start_preemption_timer()
-  local before, idle = uv.getrusage(), now() - os.clock()
-  return function()
-    local after = uv.getrusage()
-    return after.nvcsw == before.nvcsw and after.nivcsw > before.nivcsw and now() - os.clock() - idle or 0
-  end
-end
-
 ---@param scheduler zklua.Scheduler
 ---@param waits table  see waiting.lua
 ---@param run_daemons fun(): boolean|nil  returns whether it has read all input; nil if `max_block` prevents it
@@ -95,7 +83,7 @@ end
 function M.new(scheduler, waits, run_daemons, warn)
   -- The limit is a little longer than ABSENCE, so that a read refreshes before it would find the data stale.
   local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), is_refreshing = false,
-    iterables = setmetatable({}, { __mode = "k" }), start_preemption_timer = start_preemption_timer }
+    iterables = setmetatable({}, { __mode = "k" }) }
   local users, is_checking, has_warned = 0, false, false
   -- When the next refresh is due. During an iteration `retry_at` is later, so that few reads search the stack. A read
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.

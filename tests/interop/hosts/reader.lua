@@ -170,44 +170,7 @@ function cases.pair_blocked()
 end
 
 function cases.pair_after_stray()
-  poll_pairs(function(live, second) assert(live[second]) end, nothing, pause)
-end
-
-function cases.pair_after_stray_and_block()
-  poll_pairs(function(live, second)
-    assert(live[second])
-    block(1.2)
-  end, function() block(0.002) end, long_pause)
-end
-
-function cases.pair_after_three()
-  poll_pairs(function(live, second, first) assert(live[second] and live[first] and live[second]) end, nothing, pause)
-end
-
--- Each round reads `exists`, `stat` and `data` twice, and the second pair is held up.
-function cases.pair_after_exists()
-  local live = open_live()
-  for version = 1, 3 do
-    command("set ROOT/a " .. version)
-    local deadline = zk.now() + 40
-    repeat
-      long_pause()
-      assert(zk.now() < deadline and live.exists, "the change was not seen")
-      local began = zk.now()
-      read_pair(live, "stat", nothing)
-      local hold_up = zk.now() - began < 1e-4 and pause or nothing -- or the first pair was preempted
-      assert(live.exists)
-    until read_pair(live, "stat", hold_up) == version
-  end
-end
-
-function cases.pair_after_pair()
-  local live = open_live()
-  read_pair(live, "data", nothing)
-  read_pair(live, "data", function()
-    command("set ROOT/a 1")
-    block(1.2)
-  end)
+  poll_pairs(function(live, second) assert(live[second]) end, pause, pause)
 end
 
 function cases.pair_across_rounds()
@@ -225,107 +188,24 @@ function cases.pair_after_wait()
   poll_pairs(function(live, second) assert(live[second] and zk.pause()) end, pause, long_pause)
 end
 
--- Reads the fields that `letters` names, and returns the version that all of them show. "c" reads the cache.
-local function read_burst(live, cache, letters)
-  local readers = {
-    d = function() return tonumber(live.data) or 0 end,
-    s = function() return live.stat.version end,
-    r = function() return live.revision - 1 end,
-    e = function() assert(live.exists and not live.error) end,
-    c = function() assert(cache:get("/b")) end,
-  }
-  local version
-  local began = zk.now()
-  for letter in letters:gmatch(".") do
-    local got = readers[letter]()
-    version = version or got
-    assert(not got or got == version or zk.now() - began > 0.05, "two revisions in " .. letters) -- or it was preempted
-  end
-  return version
+-- A change is taken in between the read of the data and that of the version.
+function cases.lost_update()
+  local live, c, cache = open_live()
+  local new, listed = live.data .. ",mine", cache:list()
+  command("set ROOT/a theirs")
+  read_until(function() return live.exists and live._state.data == "theirs" and cache._state.revision == 2 end)
+  assert(#listed == 3 and cache.revision == 1)
+  assert(select(3, c:set(root .. "/a", new, { version = live.stat.version })) == "BADVERSION")
 end
 
--- Computes until it has used `cpu` seconds of CPU time, or `wall` seconds have passed.
-local function compute(cpu, wall)
-  local cpu_ends, ends = os.clock() + cpu, zk.now() + wall
-  repeat until os.clock() > cpu_ends or zk.now() > ends
-end
-
--- Polls for one change with each series of reads. `stray` is the field that is read alone before that.
-local function poll_bursts(series, stray, work, open_it)
-  work = work or function() block(0.25) end
-  local live, _, cache = (open_it or open_live)()
-  for version, letters in ipairs(series) do
-    assert(zk.pause() and live[stray])
-    command("set ROOT/a " .. version)
-    local deadline = zk.now() + 40
-    repeat
-      work()
-      assert(zk.now() < deadline, "the change was not seen with " .. letters)
-    until read_burst(live, cache, letters) == version
-  end
-end
-
-function cases.burst()
-  poll_bursts({ "dss", "ssd", "dsds", "dess", "dses", "dcsr", "sdd" }, "exists")
-end
-
-function cases.burst_after_stray()
-  poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100), "d" .. ("e"):rep(600) .. "s" }, "stat")
-end
-
-local function long_work()
-  compute(0.08, math.huge)
-end
-
-function cases.burst_after_work()
-  poll_bursts({ "dsds" }, "stat", long_work)
-end
-
--- Reads `stat` and blocks, until the burst after the block begins with the old data and then takes a change in.
-local function hide_change(live)
-  local version = live.stat.version
-  read_until(function()
-    version = version + 1
-    assert(zk.pause())
-    command("set ROOT/a " .. version)
-    block(1.2)
-    local before = live.stat.version -- sends the request
-    block(0.3)
-    return live.data and tostring(live):find(('"%d"'):format(version)) and live.stat.version == before
-      and before < version
-  end)
-  return tostring(version)
-end
-
+-- A change that the fields do not show yet must still end a wait.
 function cases.hidden()
-  local live = open_live()
-  local data = hide_change(live)
-  local shown = live.data
-  assert(shown == data or live:wait(nil, 0) == data, "the old data has hidden the change from wait")
-  data = hide_change(live)
-  assert(live:get() == data and live.data == data)
-end
-
--- The read that takes the change in lasts longer than a burst.
-function cases.slow_refresh()
-  local live = open_live()
-  local refresh = live._state.refresh
-  function live._state.refresh()
-    refresh()
-    block(0.06)
-  end
-  read_until(function()
-    assert(zk.pause())
-    local version = live.stat.version + 1
-    command("set ROOT/a " .. version)
-    block(1.2)
-    assert(live.stat) -- sends the request
-    block(0.3)
-    local began, data = zk.now(), tonumber(live.data) or 0
-    local is_one_revision = live.exists and live.stat.version == data
-    assert(is_one_revision or zk.now() - began > 0.17, "two revisions") -- or it was preempted
-    return is_one_revision and data < version and live:get() == tostring(version)
-  end)
+  local live, _, cache = open_live()
+  assert(live.stat)
+  change_and_read(cache, "new")
+  read_until(function() return cache:get("/a") and live._state.data == "new" end)
+  assert(live.data == "old")
+  assert(live:wait(nil, 0) == "new" and live.data == "new")
 end
 
 -- Each block splits a pair of each value, and a change arrives during it.
@@ -673,45 +553,6 @@ function cases.restart()
   say("stale")
   assert(io.read())
   change_and_read(cache, "new")
-end
-
--- Returns when busy processes share this one's CPU.
-local function open_live_on_busy_cpu()
-  local live, c, cache = open_live()
-  say("ready")
-  assert(io.read())
-  return live, c, cache
-end
-
--- The kernel preempts each pair for as long as a blocking call.
-function cases.pair_preempted()
-  local live = open_live_on_busy_cpu()
-  block(1.2)
-  for version = 1, 4 do
-    command("set ROOT/a " .. version)
-    local deadline = zk.now() + 40
-    repeat
-      local blocks = uv.getrusage().nvcsw
-      assert(zk.now() < deadline and live.exists, "the change was not seen")
-      local is_one_revision, seen = pcall(read_pair, live, "data", function() compute(0.015, 0.06) end)
-      assert(is_one_revision or uv.getrusage().nvcsw > blocks, seen) -- or it did block, as in a page fault
-    until seen == version
-  end
-end
-
--- It preempts the refresh in each burst that has a pin.
-function cases.burst_preempted()
-  poll_bursts({ "dsds" }, "stat", long_work, function()
-    local live, c, cache = open_live_on_busy_cpu()
-    local state, refresh = live._state, live._state.refresh
-    function state.refresh()
-      refresh()
-      if state.pin and zk.now() < state.pin.ends then
-        compute(0.04, 0.15)
-      end
-    end
-    return live, c, cache
-  end)
 end
 
 function cases.controller()

@@ -15,17 +15,10 @@ local CASES = {
   { "pair_busy", PLAIN, "sees such pairs in a loop that never blocks" },
   { "pair_blocked", PLAIN, "sees such pairs with a blocking call between the two reads" },
   { "pair_after_stray", PLAIN, "sees such pairs after a single read of one field" },
-  { "pair_after_stray_and_block", PLAIN, "sees such pairs with a little work inside, long after a single read" },
-  { "pair_after_three", PLAIN, "sees such pairs after an odd number of reads" },
-  { "pair_after_exists", PLAIN, "sees such pairs of stat and data with a read of exists between them" },
-  { "pair_after_pair", PLAIN, "sees such a pair with a blocking call, directly after a pair without one" },
   { "pair_across_rounds", PLAIN, "sees changes if it blocks only between data and stat" },
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
-  { "burst", PLAIN, "sees one revision in all reads after a blocking call, in any order" },
-  { "burst_after_stray", PLAIN, "sees one revision in such reads if the first completes a pair" },
-  { "burst_after_work", PLAIN, "sees one revision in such reads after a computation" },
-  { "slow_refresh", PLAIN, "sees one revision in such reads if one of them is slow" },
-  { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
+  { "lost_update", BOTH, "gets no version that is newer than its data" },
+  { "hidden", PLAIN, "gets a change from wait that the fields do not show yet" },
   { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
   { "get", PLAIN, "gets the data and the stat of one revision from get" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
@@ -107,32 +100,6 @@ describe("a program that only reads", function()
     process:says("resume")
     own:resume()
     assert_passes(process)
-  end)
-
-  local function assert_passes_on_busy_cpu(case)
-    local process, busy = start(case, "zklua", server), {}
-    finally(function()
-      for _, other in ipairs({ process, (table.unpack or unpack)(busy) }) do
-        other:kill("sigkill")
-      end
-    end)
-    process:says("ready")
-    local pid = tostring(process.pid)
-    local cpu = assert(program.run({ "taskset", "-pc", pid }).stdout:match(": (%d+)"))
-    assert.equal(0, program.run({ "taskset", "-pc", cpu, pid }).code)
-    for i = 1, 4 do
-      busy[i] = program.start({ "taskset", "-c", cpu, "sh", "-c", "while kill -0 " .. pid .. "; do :; done" })
-    end
-    process.input:write("\n")
-    assert_passes(process)
-  end
-
-  it("sees pairs of one revision in a loop that is preempted in each", function()
-    assert_passes_on_busy_cpu("pair_preempted")
-  end)
-
-  it("sees one revision after a computation, if the reads before it were preempted", function()
-    assert_passes_on_busy_cpu("burst_preempted")
   end)
 
   for _, case in ipairs(CASES) do

@@ -15,7 +15,7 @@ local HTTP = [[
     %s
     zk.start{ servers = "%s", cache = { %s }, cache_file = %s, strict = %s }
     ngx.timer.at(0, function()
-      local data = zk.live("/flags/deep/a").data
+      local data = zk.live("/flags/deep/a"):get()
       ngx.log(ngx.NOTICE, "first read: ", data, zk.now() - began < 0.9 and ", early" or ", late")
     end)
   }]]

@@ -3,28 +3,27 @@ local nginx = require("support.nginx")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
--- By name: an expression, and its results once loaded, before that, and before that with `strict`.
-local FAILS = "nil NOTCONNECTED"
+-- By name: an expression, its results once loaded, and before that. The last are those with `strict`, if they differ.
+local FAILS, RAISES = "nil NOTCONNECTED", "raises NOTCONNECTED"
 local READERS = {
-  get = { 'cache:get("/closed")', "yes nil", "nil nil", FAILS },
-  children = { 'cache:children("/")', "1 nil", "nil nil", FAILS },
-  list = { "cache:list()", "2 nil", "0 nil", FAILS },
-  pairs = { "(function(next, _, code) return next and next(), nil, code end)(cache:pairs())", "/ nil", "nil nil",
-    FAILS },
+  get = { 'cache:get("/closed")', "yes nil", FAILS },
+  children = { 'cache:children("/")', "1 nil", FAILS },
+  list = { "cache:list()", "2 nil", FAILS },
+  pairs = { "(function(next, _, code) return next and next(), nil, code end)(cache:pairs())", "/ nil", FAILS },
   changes = { "(function(all, _, code) return all and all:next().nodes, nil, code end)(cache:changes())", "2 nil",
     "0 nil", FAILS },
-  skipped = { "cache:skipped()", "0 nil", "0 nil", FAILS },
+  skipped = { "cache:skipped()", "0 nil", FAILS },
   age = { "(function(age, _, code) return age and type(age), nil, code end)(cache:age())", "number nil", "number nil",
     FAILS },
-  error = { "cache.error and cache.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
-  data = { "live.data", "yes nil", "nil nil", "nil nil" },
-  live_get = { "live:get()", "yes nil", "nil nil", FAILS },
-  exists = { "live.exists", "true nil", "false nil", "nil nil" },
-  live_error = { "live.error and live.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
-  wait = { "live:wait(function() return true end, 1.5)", "yes nil", "false nil", "nil TIMEOUT" },
+  error = { "cache.error and cache.error:match('%u+')", "nil nil", "NOTCONNECTED nil" },
+  data = { "live.data", "yes nil", RAISES },
+  stat = { "live.stat.version", "0 nil", RAISES },
+  live_get = { "live:get()", "yes nil", FAILS },
+  exists = { "live.exists", "true nil", RAISES },
+  live_error = { "live.error and live.error:match('%u+')", "nil nil", "NOTCONNECTED nil" },
+  wait = { "live:wait(function() return true end, 1.5)", "yes nil", "nil TIMEOUT" },
   each = { [[(function(ok, data, code) return ok and data, nil, code end)(
-    zk.timeout(1.5, live.each, live, function(data) return data or false end))]], "yes nil", "false nil",
-    "nil TIMEOUT" },
+    zk.timeout(1.5, live.each, live, function(data) return data or false end))]], "yes nil", "nil TIMEOUT" },
 }
 
 local HTTP = [[
@@ -35,7 +34,10 @@ local HTTP = [[
     local began, cache, live = zk.now(), zk.cache("/flags"), zk.live("/flags/closed")
     local readers = { %s }
     function package.loaded.read(name)
-      local value, _, code = readers[name]()
+      local ok, value, _, code = pcall(readers[name])
+      if not ok then
+        return "raises " .. (value:match("NOTCONNECTED") or value)
+      end
       return tostring(type(value) == "table" and #value or value) .. " " .. tostring(code)
     end
     for name in pairs(readers) do
@@ -106,13 +108,13 @@ describe("the readers of a cache in a new nginx worker #once", function()
   end)
 
   for column, is_strict in pairs({ [3] = false, [4] = true }) do
-    it((is_strict and "fail" or "find no nodes") .. " after a second, with one warning, until the load", function()
+    it("fail after a second, with one warning, until the load" .. (is_strict and ", with `strict`" or ""), function()
       zookeeper:pause()
       with(is_strict, 3, function(server)
-        assert.matches((is_strict and FAILS or "nil nil") .. " NOTCONNECTED cache /flags: not loaded yet, stale for",
+        assert.matches(FAILS .. " NOTCONNECTED cache /flags: not loaded yet, stale for",
           (server:get("/set")), 1, true)
         for name, reader in pairs(READERS) do
-          assert.same({ name, reader[column], "late" }, { name, first(server, name) })
+          assert.same({ name, reader[column] or reader[3], "late" }, { name, first(server, name) })
         end
         server:logs("%[warn%][^\n]*not been loaded from ZooKeeper within 1 s[^\n]* /flags, /services ")
         zookeeper:resume()

@@ -10,7 +10,6 @@ local PAUSE = 0.005 -- seconds between a waiting read's checks
 ---@field runtime zklua.Runtime
 ---@field shelf table
 ---@field root string
----@field is_strict boolean|nil
 ---@field deadline number|nil  the end of the first second
 ---@field is_over boolean  there is data, and nothing to wait for: reads check only this
 local FirstLoad = {}
@@ -24,11 +23,9 @@ M.WAIT = 1
 ---@param runtime zklua.Runtime
 ---@param shelf table
 ---@param root string  the cached subtree
----@param is_strict boolean|nil  reads fail until there is data
 ---@return zklua.nginx.FirstLoad
-function M.new(runtime, shelf, root, is_strict)
-  return setmetatable({ runtime = runtime, shelf = shelf, root = root, is_strict = is_strict, is_over = false },
-    FirstLoad)
+function M.new(runtime, shelf, root)
+  return setmetatable({ runtime = runtime, shelf = shelf, root = root, is_over = false }, FirstLoad)
 end
 
 ---@param code string
@@ -62,13 +59,13 @@ function FirstLoad:await(path, deadline)
   while is_awaited and core.now() < (deadline or math.huge) and self.runtime.scheduler.waiting() do
     self:begin()
     local ok, message, code = self.runtime:sleep(PAUSE)
-    if not ok and self.is_strict and not has_data then
+    if not ok and not has_data then
       return nil, message, code
     end
     has_data, is_awaited = inspect(self)
     is_awaited = is_awaited and ok == true
   end
-  if has_data or not self.is_strict then
+  if has_data then
     return true
   end
   return nil, M.message("NOTCONNECTED", path), "NOTCONNECTED"
@@ -85,8 +82,7 @@ end
 ---@param runtime zklua.Runtime
 ---@param shelf table
 ---@param roots string[]
----@param is_strict boolean|nil
-function M.warn(runtime, shelf, roots, is_strict)
+function M.warn(runtime, shelf, roots)
   local late, missing, restored = {}, {}, {}
   for _, root in ipairs(roots) do
     local known = shelf:known(root)
@@ -104,9 +100,7 @@ function M.warn(runtime, shelf, roots, is_strict)
   end
   local effects = {}
   effects[1] = restored[1] and "serving stale data for " .. table.concat(restored, ", ")
-  effects[#effects + 1] = missing[1] and (is_strict and "reads of %s fail with NOTCONNECTED"
-    or "nodes in %s read as missing (use start{ strict = true } to get an error instead)")
-    :format(table.concat(missing, ", "))
+  effects[#effects + 1] = missing[1] and ("reads of %s fail with NOTCONNECTED"):format(table.concat(missing, ", "))
   runtime:log("warning", ("the cache has not been loaded from ZooKeeper within %d s; until it is: %s"):format(M.WAIT,
     table.concat(effects, "; ")))
 end
