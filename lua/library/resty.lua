@@ -5,7 +5,7 @@
 --- ```lua
 --- -- init_worker_by_lua_block
 --- require("resty.zklua").start{ servers = "zk1,zk2,zk3/shop", cache = { "/services", "/flags" },
----                               strict = true, member = { ["/web"] = "10.0.0.7:80" } }
+---                               member = { ["/web"] = "10.0.0.7:80" } }
 --- -- access_by_lua_block
 --- local zk = require "resty.zklua"
 --- local closed, _, code = zk.cache("/flags"):get("/closed")
@@ -21,8 +21,8 @@ local zk = {}
 --- Options of `zk.start`. Of the inherited options, `max_block` is not supported in nginx.
 ---@class resty.zklua.StartOptions: zklua.ConnectOptions
 ---@field cache string[]|nil  paths of the subtrees that nginx keeps in memory for all workers. They need not exist.
---- true makes reads of a subtree fail with NOTCONNECTED until it has been loaded. Requires `cache`. See
---- "Reads before the first load" under `zk.cache`. Default: false.
+--- true makes reads fail after a reload that changes the ensemble or chroot, until the new data is loaded. `age` and
+--- `changes` then also fail before any load. Requires `cache`. Default: false.
 ---@field strict boolean|nil
 --- a file that keeps the cached subtrees across restarts of nginx. Requires `cache`. See "The cache file".
 --- Default: none.
@@ -68,7 +68,7 @@ local zk = {}
 --- #### The cache file
 ---
 --- With `cache_file`, an nginx that starts while ZooKeeper is unreachable serves the subtrees from the file, as
---- `stale`. Those subtrees count as loaded, also with `strict`.
+--- `stale`. Those subtrees count as loaded.
 ---
 --- * A relative path starts at nginx's prefix.
 --- * The workers' user must be able to create files in the directory.
@@ -134,12 +134,9 @@ function zk.client() end
 --- #### Reads before the first load
 ---
 --- During a worker's first second, reads wait for the subtree's first load, in phases that can wait. If it has not been
---- loaded by then, one warning is logged. Until the load, a read's result depends on the option `strict` of `zk.start`:
----
---- * Without `strict`, reads find no nodes.
---- * With `strict`, `get`, `children`, `list`, `pairs`, `changes`, `skipped` and `age` return
----   `nil, message, "NOTCONNECTED"`, and the field `error` has the message. In a `for` loop, write
----   `assert(cache:pairs())`.
+--- loaded by then, one warning is logged. Until the load, `get`, `children`, `list`, `pairs` and `skipped` return
+--- `nil, message, "NOTCONNECTED"`, and the field `error` has the message. In a `for` loop, write
+--- `assert(cache:pairs())`.
 ---
 --- `cache:ready` waits for the load. In a phase that cannot wait, it returns immediately, and fails with NOTCONNECTED
 --- if the subtree is not loaded.
@@ -168,10 +165,10 @@ function zk.cache(path) end
 --- #### Live values before the first load
 ---
 --- Reading a field waits for the first load, as a cache's reads do: see "Reads before the first load" under `zk.cache`.
---- With `strict`, until that load:
+--- Until that load:
 ---
---- * `exists` is nil, and `error` has the message;
---- * `get` and `age` fail with NOTCONNECTED;
+--- * reading `data`, `exists` or `stat` raises an error, and `error` has the message;
+--- * `get` fails with NOTCONNECTED;
 --- * `wait` and `each` do not call their function.
 ---@param path string  a node in one of the subtrees in the `cache` option of `start`; any other raises an error
 ---@return zklua.Live live  the live value
@@ -183,7 +180,7 @@ function zk.live(path) end
 --- #### Picking before the first load
 ---
 --- Until the subtree has been loaded, `pick` and `instances` wait for their `timeout`, and then fail with TIMEOUT. In a
---- phase that cannot wait, they fail immediately with NOTCONNECTED. The option `strict` does not change that.
+--- phase that cannot wait, they fail immediately with NOTCONNECTED.
 ---
 --- #### Host names of instances
 ---

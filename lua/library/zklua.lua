@@ -2556,10 +2556,9 @@ function Client:unwatch(path, kind, watch) end
 ---
 --- #### Two watches on one path
 ---
---- Apache ZooKeeper 3.6 to 3.8 keeps only one kind of persistent watch for each session and path: recursive or not. The
---- later watch decides, even once it is closed, and the earlier one misses events without a "gap". A cache has a
---- recursive watch, and a live value has the other kind. So after `c:live` on its root, a cache misses changes of
---- descendants, and is not `stale`. On those servers, use a second client if you need both kinds.
+--- Watches of any kinds can share a path. Apache ZooKeeper 3.6 to 3.8 keeps only one kind for each session and path, so
+--- beside a recursive watch or a cache, the client derives "children" events from those of the children. It can do so
+--- on newer servers too. No such event reports a child whose own events the server withholds.
 ---
 --- #### When a stream is closed
 ---
@@ -2646,6 +2645,22 @@ function Stream:close() end
 ---
 --- If a later read fails, the value keeps its data, and is `stale` until a retry succeeds. These notes under `c:cache`
 --- apply to live values too: "How changes reach a cache", "Stale data" and "Programs that block the event loop".
+---
+--- #### Data and version
+---
+--- A version is never newer than the data that the program last read. That holds for `live.stat`, `live.revision` and
+--- `cache.revision`, also across waits. So a write with `live.stat.version` fails if `live.data` was out of date.
+---
+--- A line that polls the version is the exception: it gets the newest one, and so do the reads after it. Each caller of
+--- a helper function counts as a line of its own. A line polls in these cases:
+---
+--- * It first ran before the program had read any data.
+--- * It reads the version twice with a wait in between, or four times, without a read of the data. If it goes on to read
+---   the data itself, it has to do so again.
+--- * It reads a live value's version before the data, in each round of a loop.
+---
+--- `live.stat` is nil once the node is deleted, and agrees with a preceding read of `live.exists`. All tasks, and all
+--- requests of an nginx worker, count as one program: if they share a live value, use `live:get`.
 ---@param path string  path of the node, which need not exist
 ---@param options zklua.LiveOptions|nil  default value, and the time limit of this call
 ---@return zklua.Live|nil live  the live value
@@ -2664,9 +2679,8 @@ function Client:live(path, options) end
 ---@field error string|nil  why the last update failed, or nil after a successful one. A disconnection does not set it
 local Live = {}
 
---- Returns the data and the stat of one revision, from memory. Use it wherever you need both, such as for a conditional
---- write. The value can be updated between two reads of its fields, so `live.data` and `live.stat` may not belong
---- together.
+--- Returns the data and the stat of the newest known revision, from memory. They always belong together, whereas
+--- `live.stat` can be older than a later `live.data`: see "Data and version" under `c:live`.
 ---
 --- ```lua
 --- assert(c:create("/limit", "10"))
@@ -2725,8 +2739,8 @@ function Live:age() end
 ---@return true ok  always true
 function Live:close() end
 
---- Keeps a copy of a subtree in memory, like Curator's TreeCache. The call returns immediately: use `cache:ready` to
---- wait for the initial load. Paths in the cache are relative to `path`, which appears as "/". While the node at `path`
+--- Keeps a copy of a subtree in memory, like Curator's TreeCache. The call returns immediately, and the first read
+--- waits for the initial load. Paths in the cache are relative to `path`, which appears as "/". While the node at `path`
 --- does not exist, the cache is empty.
 ---
 --- ```lua
@@ -2737,11 +2751,16 @@ function Live:close() end
 --- cache:close()
 --- ```
 ---
+--- #### Reads before the initial load
+---
+--- A cache that is not loaded never reports a node as missing. `get`, `children`, `list`, `pairs` and `skipped` wait for
+--- the load, for at most the client's `timeout` or the limit in `options`. Then they return `nil, message, code`, as
+--- `cache:ready` does. Where a call cannot wait, they fail at once with NOTCONNECTED. Once loaded, a cache never waits.
+---
 --- #### How changes reach a cache
 ---
 --- A watch tells the client which nodes have changed, and the client reads those again. After a reconnection, it reads
---- and compares the whole subtree. Intermediate states can be skipped, but the latest one never is. For an exception on
---- Apache ZooKeeper 3.6 to 3.8, see "Two watches on one path" under `c:watch`.
+--- and compares the whole subtree. Intermediate states can be skipped, but the latest one never is.
 ---
 --- A change arrives a moment after the write, even if this client wrote it. Directly after `c:set`, the cache can still
 --- have the old data.
@@ -2788,8 +2807,8 @@ function Live:close() end
 --- * A change appears after two or more accesses: one sends the request, and a later one processes the reply.
 --- * Access the data at least once in every third of the session timeout, or the session can expire. Later accesses
 ---   then open a new session, which takes about five of them within one session timeout.
---- * Use `live:get` if you need both the data and the stat. Two reads of a live value's fields, even of the same field,
----   can see two revisions. The fields can also show a change one blocking call later than `live:get` does.
+--- * A live value's `data`, `exists`, `stat` and `revision` stay at one revision until the program waits, calls `get`,
+---   reads `stale`, or reads a field again from the same line. So each round of a loop sees one revision.
 --- * The program's *tasks*, handlers and luv callbacks do not run during an access. They run in order at its next wait.
 --- * `settings:each` therefore needs `zk.pause()`. `c:live` on the path of the settings does not, but it does not apply
 ---   their `check`.
@@ -2807,14 +2826,14 @@ function Live:close() end
 ---   thread of `max_block` keeps the session. Call `zk.pause()` in such a loop. After 10 s of such accesses without a
 ---   wait, the process logs one warning to standard error.
 ---@param path string  root of the subtree, which need not exist
----@param options zklua.CallOptions|nil  limits for each `cache:ready` call. By default, `ready` has no time limit
+---@param options zklua.CallOptions|nil  limits for each wait for the initial load. By default, `ready` has none
 ---@return zklua.Cache cache  the cache
 function Client:cache(path, options) end
 
 --- An in-memory copy of a subtree, as returned by `c:cache`.
 ---@class zklua.Cache
 --- 0 until the initial load, and then increases with each update that changes the contents. One update can cover many
---- nodes
+--- nodes. See "Data and version" under `c:live`
 ---@field revision number
 ---@field stale boolean  true while the contents may be out of date. See "Stale data" under `c:cache`.
 --- why the last update failed, or nil after a successful one. A disconnection or a skipped node does not set it
@@ -2835,13 +2854,16 @@ function Cache:ready(timeout) end
 --- Reads a node from memory.
 ---@param path string  path relative to the root of the cache, such as "/beta"
 ---@return string|nil data  the node's data, or nil if the node is not in the cache (which is not a failure)
----@return zklua.Stat|nil stat  the node's stat, which is shared and read-only
+---@return zklua.Stat|string|nil stat  the node's stat, which is shared and read-only; on failure, the error message
+---@return zklua.Code|nil code  error code: see "Reads before the initial load" under `c:cache`
 function Cache:get(path) end
 
 --- Lists the children of a node from memory. Do not modify the list: every caller gets the same table until the
 --- children change.
 ---@param path string  path relative to the root of the cache
 ---@return string[]|nil names  the sorted names, or nil if the node is not in the cache
+---@return string|nil message  error message, only before the initial load
+---@return zklua.Code|nil code  error code
 function Cache:children(path) end
 
 --- Iterates over all nodes, sorted by path. The loop sees the cache as it was when `pairs` was called.
@@ -2854,16 +2876,22 @@ function Cache:children(path) end
 ---   print(path, node.data)
 --- end
 --- ```
----@return fun(): string, zklua.CachedNode iterator  returns the path and the node, for a generic `for`
+---@return (fun(): string, zklua.CachedNode)|nil iterator  returns the path and the node, for a generic `for`
+---@return string|nil message  error message, only before the initial load
+---@return zklua.Code|nil code  error code
 function Cache:pairs() end
 
 --- Lists all nodes, sorted by path. Do not modify the list: every caller gets the same table until the contents change.
----@return zklua.CachedNode[] nodes  the nodes, including the root "/"
+---@return zklua.CachedNode[]|nil nodes  the nodes, including the root "/"
+---@return string|nil message  error message, only before the initial load
+---@return zklua.Code|nil code  error code
 function Cache:list() end
 
 --- Lists the nodes that the cache leaves out, together with their subtrees: see "Unreadable nodes" under `c:cache`. For
 --- a shared cache of `resty.zklua`, the list is always empty, and such nodes are only logged.
----@return string[] paths  paths of the skipped nodes, sorted
+---@return string[]|nil paths  paths of the skipped nodes, sorted
+---@return string|nil message  error message, only before the initial load
+---@return zklua.Code|nil code  error code
 function Cache:skipped() end
 
 --- Returns a stream of the changes to the cache's contents, which works in a generic `for`. The first event is a
