@@ -2291,7 +2291,8 @@ function Transaction:commit(options) end
 --- ```
 ---
 --- Errors: TOOLARGE (the reply exceeds the client's `reply_max`), MARSHALLINGERROR (the reply exceeds a zklua server's
---- limit; see "Server" in docs/reference/limits.md).
+--- limit; see "Server" in docs/reference/limits.md), BADARGUMENTS (more than 1,000 reads or 64 MiB, the default limits
+--- of Apache ZooKeeper 3.9.7 and later). The client never splits the reads to fit a limit.
 ---
 --- #### Atomic reads on older servers
 ---

@@ -76,7 +76,11 @@ local SENTENCES = {
   end,
   CLOSED = "the client was closed ({op} {path})",
   SESSIONEXPIRED = "the session has expired ({op} {path})",
-  BADARGUMENTS = "the server rejected the path {path} or another argument as invalid ({op})",
+  BADARGUMENTS = function(op)
+    return op == "read_many" and "the server rejected the reads ({op} {path}): Apache ZooKeeper 3.9.7 and later allow "
+      .. "1,000 reads (multiRead.maxOps) and 64 MiB (multiRead.maxResponseBytes) by default; read fewer nodes in one "
+      .. "call, or raise those limits" or "the server rejected the path {path} or another argument as invalid ({op})"
+  end,
   SESSIONMOVED = "the session moved to another server ({op} {path})",
   AUTHFAILED = function(_, scheme)
     return "authentication failed{scheme} ({op} {path})" .. (scheme == nil and "" or scheme == "digest"
