@@ -23,6 +23,9 @@ local CLOSE = 5 -- seconds that the session for creating a chroot may take to cl
 
 local M = {}
 
+--- The most operations in one multiRead: the default of multiRead.maxOps, from Apache ZooKeeper 3.9.7 on.
+M.READS_MAX = 1000
+
 local CALL = check.kinds({})
 local ENSURE = check.kinds({ acl = "any", container = "boolean" })
 
@@ -91,8 +94,9 @@ end
 
 -- Many at once ---------------------------------------------------------------
 
--- The codes of a multi-read whose request or reply is too long.
-local TOO_LONG = { MARSHALLINGERROR = true, LIMIT = true, TOOLARGE = true }
+-- The codes of a multi-read whose request or reply is too long. BADARGUMENTS is Apache ZooKeeper's, for a reply above
+-- multiRead.maxResponseBytes or a lowered multiRead.maxOps.
+local TOO_LONG = { BADARGUMENTS = true, MARSHALLINGERROR = true, LIMIT = true, TOOLARGE = true }
 
 -- Whether a multi-read that has failed with `code` is to be repeated as single reads. ClickHouse Keeper may reject all
 -- of it for one forbidden node.
@@ -175,7 +179,10 @@ function M.attach(Client)
   ---@param options { deadline: number }
   ---@param per_node boolean|nil  a node over `reply_max` is a result with the code TOOLARGE, and does not fail the call
   function Client:read_parts(list, options, per_node)
-    local results, message, code = ((self.prefix or not list[1]) and self.read_many or read_many)(self, list, options)
+    local results, message, code = nil, nil, "LIMIT"
+    if #list <= M.READS_MAX then
+      results, message, code = ((self.prefix or not list[1]) and self.read_many or read_many)(self, list, options)
+    end
     if not TOO_LONG[code] then
       return results, message, code
     elseif #list == 1 and code == "TOOLARGE" then
@@ -193,9 +200,9 @@ function M.attach(Client)
       return nil, stat, code
     end
     results = {}
-    local half = math.ceil(#list / 2)
-    for first = 1, #list, half do
-      local found = { unpack(list, first, math.min(first + half - 1, #list)) }
+    local part = math.min(math.ceil(#list / 2), M.READS_MAX)
+    for first = 1, #list, part do
+      local found = { unpack(list, first, math.min(first + part - 1, #list)) }
       found, message, code = self:read_parts(found, options, per_node)
       if not found then
         return nil, message, code
@@ -223,7 +230,7 @@ function M.attach(Client)
       operations[#list + i] = { "get", full_path(self, stats_of[i]) }
     end
     local results, message, code
-    if not options.watch then
+    if not options.watch and #operations <= M.READS_MAX then
       results, message, code = ask(self, "read_many", operations[1][2], options, nil, true,
         function(link, deadline, fail_fast)
           return link:multi_read(operations, deadline, fail_fast, true)

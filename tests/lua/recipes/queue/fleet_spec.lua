@@ -110,6 +110,35 @@ describe("a fleet of queue workers", function()
     assert.is_true(value <= limit, ("%g is above %g"):format(value, limit))
   end
 
+  it("probes a long queue with at most 1,000 reads, however far a worker falls behind #heavy", function()
+    local largest, taken = 0, 0
+    fill(300)
+    workers[1] = start("slow", function(zk)
+      local c, first = connect(zk), 0
+      local queue, listings = c:queue("/q"), c.listings
+      function c.listings(self, list, options, stats_of)
+        largest = math.max(largest, #list + #(stats_of or {}))
+        return listings(self, list, options, stats_of)
+      end
+      local names = assert(c:children("/q"))
+      for _ = 1, 5 do
+        assert(assert(queue:take()):done())
+        local others, added = c:transaction(), {}
+        for i = 1, 1200 do
+          others:delete("/q/" .. names[first + 1 + i])
+          added[i] = i <= 600 and "added" or nil
+        end
+        assert(others:commit() and queue:put_all(added))
+        first, taken = first + 1201, taken + 1
+        zk.sleep(0.06)
+      end
+    end, 30)
+    run(2)
+    assert.equal(5, taken)
+    at_least(500, largest)
+    at_most(1000, largest)
+  end)
+
   for _, count in ipairs({ 1, 10, 100 }) do
     local title = ("needs at most 15 requests for an item with %d idle workers, and none without items"):format(count)
     it(title .. (count == 1 and "" or " #heavy"), function()
