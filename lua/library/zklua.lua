@@ -3312,7 +3312,7 @@ function Held:sleep(seconds) end
 ---   and created again within that round trip, the client can mistake another holder's node for its own.
 --- * A static election has similar limits; see "Static mode" under `c:election`.
 ---
---- Do not store data in a recipe's own path unless the recipe has `container = false`. See "Recipe paths are
+--- Writing data to a recipe's own path fails with BADARGUMENTS unless the node is persistent. See "Recipe paths are
 --- containers" under `c:lock`.
 ---@param path string  path of the node
 ---@param data string|zklua.Null  the new data
@@ -3563,7 +3563,10 @@ function Held:with(options, fn) end
 --- ```
 ---
 --- * A node that exists keeps its type, so all clients of a path need the same setting.
---- * Writing data to a recipe's container logs a warning if the client can detect it. `zklua set` cannot.
+--- * A write of data fails with BADARGUMENTS if the client's own recipes have created the container. Other clients, such
+---   as `zklua set`, cannot tell a container from a persistent node.
+--- * Without `container = false`, a fenced write to the hold's own path also fails if that node had contenders before
+---   and has never had data, since another client may have created it as a container.
 --- * On a server without containers, the clients delete the empty nodes instead, except those of a countdown.
 ---
 --- #### Cleanup rate of containers
