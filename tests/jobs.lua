@@ -48,7 +48,7 @@ local NOT_QUICK = {
   { "lua/contender", "rejoin" },
   { "lua/contender/held", "lease work_lease" },
   { "lua/contender/line", "crowd" },
-  { "lua/contender/parents", "data_warning unused_containers" },
+  { "lua/contender/parents", "container_data unused_containers" },
   { "lua/recipes", "arrivals each election_observer every_call expiry fail_fast followers_reuse footprint" },
   { "lua/recipes", "interrupted kit line member once_history partition_lists partition_restart queue_order" },
   { "lua/recipes", "sayings tasks_contention tasks_deploy" },

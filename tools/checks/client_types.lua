@@ -221,7 +221,7 @@ function Runtime.warn_now(runtime, message) end
 ---@field unusable { message: string, code: string }|nil
 ---@field before_close fun(timeout: number)|nil
 ---@field after_close fun(deadline: number)|nil
----@field containers zklua.DataWarning|nil
+---@field containers zklua.Containers|nil
 ---@field counter_writers table<string, zklua.counter.Writer>|nil
 ---@field empty_parents zklua.EmptyParents|nil
 ---@field queue_consumers table<string, zklua.QueueConsumer>|nil

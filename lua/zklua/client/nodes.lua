@@ -372,6 +372,12 @@ local function set(self, path, data, options, surplus)
   local deadline, fail_fast, once = connection:limits(options, SET)
   local version = options and options.version
   M.check_creation_acls(options)
+  if connection.containers then -- see contender/parents/container_data.lua
+    local message, code = connection.containers:check(self, path, data, deadline, fail_fast)
+    if code then
+      return nil, message, code
+    end
+  end
   local task, message, why = connection:enter("set", path, deadline, fail_fast, not once)
   if not task then
     return nil, message, why
@@ -391,9 +397,6 @@ local function set(self, path, data, options, surplus)
       code, stat = session:await(task, xid, refusal)
     end
     if not code then
-      if connection.containers then -- see contender/parents/data_warning.lua
-        connection.containers:written(full, stat)
-      end
       return stat
     elseif code == "ARGUMENT" then
       refused(path)

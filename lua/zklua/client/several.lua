@@ -62,10 +62,11 @@ local function make(self, path, options)
   return made, was_lost and errors.is_outcome_unknown(code) and errors.with_uncertainty(message) or message, code
 end
 
-local function ensure(self, path, create_options, deadline)
+local function ensure(self, path, create_options, deadline, missing)
   if self:exists(path, { deadline = deadline, fail_fast = create_options.fail_fast }) then
     return true
   end
+  missing[path] = true
   for _ = 1, 8 do -- a parent that vanishes again that often is being removed
     local made, message, code = make(self, path, create_options)
     if made or code == "NODEEXISTS" then
@@ -76,7 +77,7 @@ local function ensure(self, path, create_options, deadline)
       local parent = paths.parent(path)
       local outside = { deadline = deadline, acl = create_options.acl, fail_fast = create_options.fail_fast }
       if parent then
-        made, message, code = ensure(self, parent, create_options, deadline)
+        made, message, code = ensure(self, parent, create_options, deadline, missing)
       elseif self.prefix then
         made, message, code = self:root():ensure(self.prefix, outside)
       else
@@ -90,6 +91,24 @@ local function ensure(self, path, create_options, deadline)
     end
   end
   return self.connection:failed("NONODE", nil, "ensure", path)
+end
+
+--- As `c:ensure`.
+---@param client zklua.Client
+---@param path string
+---@param options table|nil
+---@param missing table<string, true>  gets the paths that did not exist
+---@return true|nil, string|nil message, string|nil code
+function M.ensure(client, path, options, missing)
+  full_path(client, path)
+  paths.check(path, "path")
+  local call = client:limits(options, ENSURE)
+  call.acl, call.container = options and options.acl, options and options.container
+  if call.acl ~= nil then
+    acls.encode(call.acl) -- raises even if the path exists
+  end
+  call.repeatable = not call.fail_fast and by_caller
+  return ensure(client, path, call, call.deadline, missing)
 end
 
 -- Many at once ---------------------------------------------------------------
@@ -148,15 +167,7 @@ function M.attach(Client)
   Client.update = update.run
 
   function Client:ensure(path, options)
-    full_path(self, path)
-    paths.check(path, "path")
-    local call = self:limits(options, ENSURE)
-    call.acl, call.container = options and options.acl, options and options.container
-    if call.acl ~= nil then
-      acls.encode(call.acl) -- raises even if the path exists
-    end
-    call.repeatable = not call.fail_fast and by_caller
-    return ensure(self, path, call, call.deadline)
+    return M.ensure(self, path, options, {})
   end
 
   function Client:read_many(list, options)

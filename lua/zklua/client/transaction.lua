@@ -120,8 +120,22 @@ local function note(self, results, is_programs)
       results[i].path = watches.relative(results[i].path, self.client.prefix)
     elseif kind == "delete" then
       connection:note_deleted(operation[2])
-    elseif kind == "set" and connection.containers then -- see contender/parents/data_warning.lua
-      connection.containers:written(operation[2], results[i].stat)
+    end
+  end
+end
+
+-- Returns a message, a code and the index of an operation that writes data to a recipe's container. See
+-- contender/parents/container_data.lua.
+local function check_containers(self, containers, deadline, fail_fast)
+  local created = {}
+  for i, operation in ipairs(self.operations) do
+    if operation[1] == "create" then
+      created[operation[2]] = true
+    elseif operation[1] == "set" and not created[operation[2]] then
+      local message, code = containers:check(self.client, self.paths[i], operation[3], deadline, fail_fast)
+      if code then
+        return message, code, code == "BADARGUMENTS" and i or nil
+      end
     end
   end
 end
@@ -165,6 +179,11 @@ function Transaction:commit(options)
   self.committed = true
   if not operations[1] then
     return {}
+  elseif client.connection.containers then
+    local message, code, index = check_containers(self, client.connection.containers, deadline, fail_fast)
+    if code then
+      return nil, message, code, index
+    end
   end
   local task, message, why = client.connection:enter("transaction", self.paths[self.guards + 1], deadline, fail_fast,
     not once, once == by_caller and self.has_ephemeral)

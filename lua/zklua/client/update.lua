@@ -78,6 +78,11 @@ local function set(client, path, data, version, deadline, once)
   if once ~= true then
     return versions.set(client, path, data, { version = version, deadline = deadline, fail_fast = true,
       repeatable = once or false })
+  elseif client.connection.containers then -- see contender/parents/container_data.lua
+    local message, code = client.connection.containers:check(client, path, data, deadline, true)
+    if code then
+      return nil, message, code
+    end
   end
   local transaction = client:transaction()
   versions.add_set(transaction, path, data, version)

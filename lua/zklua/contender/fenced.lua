@@ -1,7 +1,7 @@
 --- The fenced writes of a hold: one transaction checks the holder's node and writes. held.lua adds these methods.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local containers = require "zklua.contender.parents.data_warning"
+local containers = require "zklua.contender.parents.container_data"
 local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
@@ -21,14 +21,14 @@ for _, name in ipairs({ "create", "set", "delete", "check", "without_stats" }) d
   end
 end
 
--- Whether one of the program's operations writes the data of `path`.
+-- Returns the number of the program's first operation that writes data to `path`.
 local function sets(inner, path)
   for i = inner.guards + 1, #inner.operations do
-    if inner.paths[i] == path and inner.operations[i][1] == "set" then
-      return true
+    local operation = inner.operations[i]
+    if inner.paths[i] == path and operation[1] == "set" and (operation[3] or "") ~= "" then
+      return i - inner.guards
     end
   end
-  return false
 end
 
 -- The server checks a guard by name and version only. So a node whose name can be reused is read first, and the
@@ -47,7 +47,7 @@ local function pin(held, inner, limits)
   end
 end
 
--- Does the reads that a few transactions need first. Returns the options for the commit, or nil, message, code.
+-- Does the reads that a few transactions need first. Returns the options for the commit, or its failure.
 local function prepare(self, options)
   for _, held in ipairs(self._held:_singles()) do
     local node = held._node
@@ -57,13 +57,13 @@ local function prepare(self, options)
       local limits, message, code = { deadline = deadline, fail_fast = fail_fast }, nil, nil
       options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
       if sets_parent then
-        containers.before_write(held._client, node, limits)
+        message, code = containers.check_parent(held._client, node, limits)
       end
-      if node.reusable then
+      if node.reusable and not code then
         message, code = pin(held, self._inner, limits)
       end
       if code and not held._over then
-        return nil, message, code
+        return nil, message, code, code == "BADARGUMENTS" and sets_parent or nil
       end
     end
   end
@@ -73,9 +73,9 @@ end
 function Guarded:commit(given)
   local held, guards = self._held, self._held:_guarding()
   held:_check_request()
-  local options, failure, why = prepare(self, given)
+  local options, failure, why, refused = prepare(self, given)
   if why then
-    return nil, failure, why
+    return nil, failure, why, refused
   end
   if not held._node.session.alive then
     held:_lose_because("the session has ended") -- nothing of ours may be written on a later session

@@ -1,11 +1,12 @@
 --- How a wait goes on where a call has failed: which failures pass, how long to leave it, and what a
 --- new session means to whoever waits for others.
 local by_caller = require "zklua.base.by_caller"
-local containers = require "zklua.contender.parents.data_warning"
+local containers = require "zklua.contender.parents.container_data"
 local errors = require "zklua.base.errors"
 local exhausted = require "zklua.contender.parents.sequence_overflow"
 local jitter = require "zklua.base.jitter"
 local paths = require "zklua.base.path"
+local several = require "zklua.client.several"
 
 local retry = {}
 
@@ -50,15 +51,15 @@ function retry.persist(client, session, where, step, ...)
 end
 
 --- Creates `path` and its missing parents: as containers if the server supports them, and as persistent nodes for a
---- client that keeps its parents (see parents.lua). A later write of data to such a container logs a warning.
+--- client that keeps its parents (see parents.lua). A later write of data to such a container is refused.
 ---@return true|nil, string|nil, string|nil
 function retry.ensure(client, path, deadline)
   local session = client:present_session()
-  local after = session.core:info().last_zxid
-  local ok, message, code = retry.persist(client, session, "while creating " .. path, client.ensure,
-    client, path, { container = not client.keeps_parents, deadline = deadline })
+  local after, missing = session.core:info().last_zxid, {}
+  local ok, message, code = retry.persist(client, session, "while creating " .. path, several.ensure,
+    client, path, { container = not client.keeps_parents, deadline = deadline }, missing)
   if ok then
-    containers.created(client, path, after, session.core:info().last_zxid)
+    containers.created(client, path, { after = after, upto = session.core:info().last_zxid }, missing)
   end
   return ok, message, code
 end

@@ -1,5 +1,6 @@
 -- Recipes on a server that deletes containers that never had a child, as the production guide recommends.
 local patience = require("support.patience")
+local several = require("zklua.client.several")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
@@ -37,9 +38,10 @@ describe("with znode.container.maxNeverUsedIntervalMs,", function()
     queue = function(path) return c:queue(path, { container = true }):put("a") end,
   }) do
     it(("the %s recipe recreates each container that is deleted before its first child"):format(name), function()
-      local ensure, deleted = c.ensure, {}
-      function c.ensure(client, path, options) -- pauses the client after it has created a container
-        local ok, message, code = ensure(client, path, options)
+      local ensure, deleted = several.ensure, {}
+      finally(function() several.ensure = ensure end)
+      function several.ensure(client, path, ...) -- pauses the client after it has created a container
+        local ok, message, code = ensure(client, path, ...)
         if not deleted[path] then
           deleted[path] = true
           patience.eventually(zk, function() return observer:exists(path) == false end)

@@ -1,0 +1,137 @@
+--- Refuses data for a container that a recipe has created: the server would delete both.
+---
+--- A stat does not show that a node is a container. So a connection notes the paths that its recipes have created,
+--- with the range of zxids in which they did, and the client passes each write to `check` before it sends it. A
+--- container of another process can only be suspected: see `check_parent`.
+local core = require "zklua.core"
+local paths = require "zklua.base.path"
+
+local PATHS_MAX = 1000 -- noted by a connection; then it forgets them all
+
+local REFUSAL = "BADARGUMENTS: cannot write data to %s, which %s as a container: the server deletes a container, with "
+  .. "its data, once it has no children; store the data in another node, or use the recipe's option container = false"
+
+local container_data = {}
+
+---@class zklua.Containers
+---@field count integer
+---@field paths table<string, { after: number, upto: number }|false>  within the chroot; false: data is safe there
+local Containers = {}
+Containers.__index = Containers
+
+-- Returns the node's stat, or false if it is missing or the client may only write it.
+---@param client zklua.Client
+---@param path string
+---@param deadline number|nil
+---@param fail_fast boolean|nil
+---@return zklua.Stat|false|nil stat, string|nil message, string|nil code
+local function read_stat(client, path, deadline, fail_fast)
+  local stat, message, code = client:exists(path, { deadline = deadline, fail_fast = fail_fast })
+  if code == "NONODE" or code == "NOAUTH" then
+    return false
+  end
+  return stat, message, code
+end
+
+--- Returns a message and a code if `data` must not be written to `path`. This costs a request if the path is noted.
+---@param client zklua.Client
+---@param path string
+---@param data any
+---@param deadline number|nil
+---@param fail_fast boolean|nil
+---@return string|nil message, string|nil code
+function Containers:check(client, path, data, deadline, fail_fast)
+  local full = client:resolve(path)
+  local entry = self.paths[full]
+  if not entry or type(data) ~= "string" or data == "" then
+    return nil
+  end
+  local stat, message, code = read_stat(client, path, deadline, fail_fast)
+  if stat and stat.czxid > entry.after and stat.czxid <= entry.upto then
+    return REFUSAL:format(full, "a recipe has created"), "BADARGUMENTS"
+  elseif stat and self.paths[full] == entry then
+    self.paths[full] = false
+  end
+  return message, code
+end
+
+---@param connection zklua.Connection
+---@param path string  within the chroot
+---@param entry table|false
+local function note(connection, path, entry)
+  local noted = connection.containers
+  if not noted or noted.count >= PATHS_MAX and noted.paths[path] == nil then
+    noted = setmetatable({ count = 0, paths = {} }, Containers)
+    connection.containers = noted
+  end
+  noted.count = noted.count + (noted.paths[path] == nil and 1 or 0)
+  noted.paths[path] = entry
+end
+
+---@param connection zklua.Connection
+---@param path string  within the chroot
+---@return table|false|nil
+local function entry_of(connection, path)
+  return connection.containers and connection.containers.paths[path]
+end
+
+---@param client zklua.Client
+---@return boolean
+local function creates_containers(client)
+  return not client.keeps_parents and not client.connection.server:lacks("containers")
+end
+
+--- Notes that `path` and its ancestors are containers if they were created between two transactions.
+---@param client zklua.Client
+---@param path string
+---@param range { after: number, upto: number }  zxids
+---@param missing table<string, true>  the paths that did not exist; any other ancestor may date from an earlier call
+function container_data.created(client, path, range, missing)
+  if not creates_containers(client) then
+    return
+  end
+  local connection, node = client.connection, path ---@type zklua.Connection, string|nil
+  while node and (node == path or node ~= "/") do
+    local full = client:resolve(node)
+    if node == path or missing[node] or entry_of(connection, full) == nil then
+      note(connection, full, range)
+    end
+    node = paths.parent(node)
+  end
+end
+
+--- Notes that `path` has a persistent child, so that the server deletes neither it nor its ancestors.
+---@param client zklua.Client
+---@param path string
+function container_data.kept(client, path)
+  local full = client:resolve(path) ---@type string|nil
+  while full do
+    if entry_of(client.connection, full) then
+      note(client.connection, full, false)
+    end
+    full = paths.parent(full)
+  end
+end
+
+--- Returns a message and a code if the holder of `node` must not write data to that node's parent. The parent counts
+--- as a container if it had contenders before and has never had data. This costs one request for each path.
+---@param client zklua.Client
+---@param node zklua.Ephemeral
+---@param limits { deadline: number, fail_fast: boolean|nil }
+---@return string|nil message, string|nil code
+function container_data.check_parent(client, node, limits)
+  local connection, path = client.connection, client:resolve(node.parent)
+  local _, sequence = core.split_sequence(node.name)
+  if entry_of(connection, path) ~= nil or (sequence or 0) == 0 or not creates_containers(client) then
+    return nil
+  end
+  local stat, message, code = read_stat(client, node.parent, limits.deadline, limits.fail_fast)
+  if stat and stat.version == 0 and stat.data_length == 0 then
+    return REFUSAL:format(path, "another client's recipe may have created"), "BADARGUMENTS"
+  elseif stat then
+    note(connection, path, false)
+  end
+  return message, code
+end
+
+return container_data
