@@ -306,6 +306,7 @@ function Connection:close_soon(timeout) end
 ---@field crowds table<string, zklua.Crowd>
 ---@field has_hold fun(self: zklua.Session): boolean
 ---@field is_responsive fun(self: zklua.Session): boolean
+---@field check_process fun(self: zklua.Session)
 local Session = {}
 
 ---@param endpoints string[]

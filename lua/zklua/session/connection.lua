@@ -532,9 +532,7 @@ function Connection:close(timeout)
   if self.closed then
     return true
   end
-  if self.session:forked() then
-    wrong("this session belongs to the parent process; connect again after fork")
-  end
+  self.session:check_process()
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
   if self.runtime:postpones(self.close, self, timeout) then
     return true

@@ -8,6 +8,7 @@ local drivers = require "zklua.session.driver"
 local handlers = require "zklua.base.handlers"
 local readonly = require "zklua.base.readonly"
 local server_lists = require "zklua.session.server_list"
+local wrong = require "zklua.base.wrong"
 
 local Session = {}
 Session.__index = Session
@@ -263,6 +264,13 @@ end
 --- Whether it belongs to a parent of this process.
 function Session:forked()
   return self.forks ~= zkcore.forks()
+end
+
+--- Raises if it belongs to a parent of this process, as its requests do.
+function Session:check_process()
+  if self:forked() then
+    wrong("this session belongs to the parent process; connect again after fork")
+  end
 end
 
 ---@return boolean

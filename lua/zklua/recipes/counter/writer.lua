@@ -10,7 +10,6 @@ local nodes = require "zklua.client.nodes"
 local retry = require "zklua.contender.retry"
 local update_backoff = require "zklua.client.update_backoff"
 local updates = require "zklua.client.update"
-local wrong = require "zklua.base.wrong"
 
 local PAUSE = 0.05 -- seconds, at most, before the next attempt after a failed request
 local CREATE = { create = true }
@@ -245,9 +244,8 @@ function writers.change(client, path, op, apply, options, is_spare)
   local waiter, message, code = connection:enter(op, path, fail_fast and deadline or nil, fail_fast)
   if not waiter then
     return nil, message, code
-  elseif connection.session:forked() then
-    wrong("this session belongs to the parent process; connect again after fork")
   end
+  connection.session:check_process()
   local writer = writer_of(client, path)
   local call = setmetatable({
     writer = writer, waiter = waiter, path = path, apply = apply, deadline = deadline, is_spare = is_spare or false,

@@ -10,7 +10,6 @@ local generations = require "zklua.recipes.queue.generation"
 local handlers = require "zklua.base.handlers"
 local retry = require "zklua.contender.retry"
 local Supply = require "zklua.recipes.queue.supply"
-local wrong = require "zklua.base.wrong"
 
 local IDLE = 1 -- seconds
 local SETTLED = 0.1 -- seconds after which a watch is trusted to have reported what was put before a take
@@ -343,9 +342,8 @@ end
 function Consumer:take(id, closed, deadline, answered, needs_acl)
   local client = self.client
   local connection, runtime = client.connection, client.runtime
-  if connection.session:forked() then
-    wrong("this session belongs to the parent process; connect again after fork")
-  elseif connection.fail_fast and not connection.session.connected and M.running(client, self.key) then
+  connection.session:check_process()
+  if connection.fail_fast and not connection.session.connected and M.running(client, self.key) then
     return connection:failed("NOTCONNECTED", nil, "take", self.path) -- the others wait on
   end
   self.arrivals = self.arrivals + 1
