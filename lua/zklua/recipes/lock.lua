@@ -65,6 +65,7 @@ end
 
 -- A task that takes what it holds would wait for itself. Who writes may read.
 local function take_again(lock, held)
+  held._node.session:check_process() -- no request follows, and a forked child would share its parent's hold
   local path, has, wanted = lock._line.path, held._of.kind, lock._line.kind
   if has == "read" and wanted == "write" then
     wrong(("this task holds the read lock on %s: release it before acquiring the write lock, which would "
