@@ -206,9 +206,8 @@ local zk = {}
 --- A forked child must connect again. It has no copy of its parent's connections, so it can connect or exit without
 --- affecting the parent. If the child uses a client of its parent:
 ---
---- * Every request raises an error.
---- * Caches, live values, discoveries and streams stop changing, and ID generators can repeat the parent's IDs.
----   Continued use of them logs one warning.
+--- * Every request raises an error. So do `ids:next` and re-entering a lock, which would repeat the parent's values.
+--- * Caches, live values, discoveries and streams stop changing. Continued use of them logs one warning.
 
 -- What a callback returns ---------------------------------------------------------------------
 
