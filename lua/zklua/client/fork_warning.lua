@@ -11,6 +11,6 @@ return function(connection)
   if connection.session:forked() and runtime.warned_at_forks ~= forks and not connection.closed then
     runtime.warned_at_forks = forks
     runtime:warn_now("this process uses a client of its parent: its caches, live values and discoveries are "
-      .. "no longer updated, and its ID generators can repeat the parent's IDs; connect again after fork")
+      .. "no longer updated; connect again after fork")
   end
 end

@@ -13,7 +13,6 @@ local colon = require "zklua.base.colon"
 local counters = require "zklua.recipes.counter"
 local flags = require "zklua.task.flag"
 local mutex = require "zklua.task.mutex"
-local warn_if_forked = require "zklua.client.fork_warning"
 local writer = require "zklua.recipes.counter.writer"
 local wrong = require "zklua.base.wrong"
 
@@ -33,7 +32,7 @@ local function new(client, path, options)
   return setmetatable({
     _client = client,
     _path = path,
-    _forks = forks(),
+    _forks = nil, -- of the process that has reserved the present block
     _counter = counters.new(client, path, { encoding = options.encoding }),
     _block = options.block or BLOCK,
     _next = 1, _last = 0, -- what is left of the present one
@@ -55,7 +54,7 @@ local function reserve(self)
         .. "generators may return IDs that were already used"):format(self._path, self._floor))
     end
     if first then
-      self._next, self._last, self._floor = first, last, last
+      self._next, self._last, self._floor, self._forks = first, last, last, forks()
     else
       self._failed = { message = last, code = code }
     end
@@ -88,15 +87,13 @@ end
 --- A number that nobody else has got or will get.
 ---@return number|nil id, string|nil message, string|nil code
 function Ids:next(options)
-  if self._next <= self._last then
+  if self._next <= self._last and self._forks == forks() then
     if options and type(options) ~= "number" then
       check.options(options, check.WAIT)
     end
-    if self._forks ~= forks() then -- checked here, which costs less than the call
-      warn_if_forked(self._client.connection)
-    end
     return take(self)
   end
+  self._client.connection.session:check_process()
   local deadline, began = self._client:deadline(options), self._client.runtime:now()
   local id, message, code = self._turn:with(deadline, wait_and_take, self, deadline, self._failed)
   if id == false and writer.is_contended(self._client, self._path, began) then

@@ -137,11 +137,11 @@ describe("a forked child", function()
     end
 
     it("is warned once, whether or not it runs the loop", function()
-      assert.same({ "", 22 }, { run([[
+      assert.same({ "", 20 }, { run([[
         local children = {}
         for _, read in ipairs({
           function() assert(live.data) end, function() assert(live:get()) end, function() assert(cache:get("/")) end,
-          function() assert(services:pick("web")) end, function() assert(ids:next()) end,
+          function() assert(services:pick("web")) end,
           function() assert(partition:mine()) end, function() assert(cache:list()) end,
         }) do
           children[#children + 1] = in_child(until_warned(read, block))
@@ -157,6 +157,24 @@ describe("a forked child", function()
         for _, child in ipairs(children) do
           assert(host.wait(child) == 1)
         end]]) })
+    end)
+
+    it("gets an error instead of the IDs and the lock of its parent", function()
+      assert.same({ "", 0 }, { run([[
+        local lock, used_up = c:lock("/lock", { reentrant = true }), c:ids("/single", { block = 1 })
+        assert(lock:acquire() and used_up:next())
+        local function raises(fn, ...)
+          local ok, message = pcall(fn, ...)
+          assert(not ok and message:find("belongs to the parent process; connect again after fork"), message)
+        end
+        assert(host.wait(in_child(function()
+          raises(ids.next, ids)
+          raises(used_up.next, used_up, 30)
+          raises(ids.next, c:ids("/ids"), 30)
+          raises(lock.acquire, lock)
+        end)) == 0)
+        assert(ids:next() == 2 and c:close())
+        assert(host.wait(in_child(function() raises(ids.next, ids) end)) == 0)]]) })
     end)
 
     it("is not warned about its own client or a closed value, and neither is the parent", function()
