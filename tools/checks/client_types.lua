@@ -470,6 +470,7 @@ function Task:on_end(fn) end
 ---@field sigterm (fun(on_signal: fun(time: number), cancel_program: fun()): zklua.Sigterm)|nil
 ---@field when_readable fun(fd: integer, fn: fun())|nil
 ---@field serves_requests boolean|nil
+---@field in_request (fun(): boolean)|nil
 ---@field world table|nil  only in a simulation
 
 ---@class zklua.SchedulerEvent

@@ -73,6 +73,10 @@ function M.new(options)
   local free, free_count = {}, 0 -- semaphores
   local burst = 0
 
+  function scheduler.in_request()
+    return phase_now() ~= "timer"
+  end
+
   local function report(message, trace)
     local ok, second = pcall(on_error, message, trace)
     if not ok then
