@@ -20,7 +20,7 @@ end)
 -- An ephemeral node that heals. Its data are the address, as the usual tutorials have it: their
 -- AppClient in Java finds us, and our client their AppServer.
 -- Our own of before a crash may still be there: it goes with its session, and we wait for that.
-local entry = assert(c:group("/sgroup"):join("sub-" .. address, address, { wait = 30 }))
+local entry = assert(c:group("/sgroup"):join("sub-" .. address, address))
 print("registered " .. address)
 
 zk.sleep(seconds) -- the work

@@ -12,7 +12,7 @@ local c = assert(zk.connect({ session_timeout = 4 }))
 
 local function work()
   -- Our own of before a crash may still be there, and is waited for.
-  local me = assert(c:member(BASE .. "/" .. name, "beat 0", { wait = 30 }))
+  local me = assert(c:member(BASE .. "/" .. name, "beat 0"))
   print(name .. " is working")
   for beat = 1, works or math.huge do
     if not zk.sleep(EVERY) then

@@ -13,7 +13,7 @@ local function report(name)
   local c = assert(zk.connect({ session_timeout = 4 }))
   assert(c:ensure(BASE .. "/" .. name)) -- stays: this one should be here
   -- Goes with us: it is. Our own of before a crash may still be there, and is waited for.
-  local entry = assert(c:member(BASE .. "/" .. name .. "/report", "", { wait = 30 }))
+  local entry = assert(c:member(BASE .. "/" .. name .. "/report", ""))
   print(name .. " is reporting")
   repeat
     local load, processes = io.open("/proc/loadavg"):read("*a"):match("^(%S+) .*/(%d+)")

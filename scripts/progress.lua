@@ -11,7 +11,7 @@ local c = assert(zk.connect({ session_timeout = 4 }))
 
 local function work()
   -- It goes when we do. Our own of before a crash may still be there, and is waited for.
-  local report = assert(c:member(BASE .. "/" .. name, "0", { wait = 30 }))
+  local report = assert(c:member(BASE .. "/" .. name, "0"))
   for percent = 1, 100 do
     if not zk.sleep(seconds / 100) then
       return

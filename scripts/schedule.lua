@@ -14,7 +14,7 @@ assert(c:ensure(path))
 local function work()
   local orders = assert(c:live(path, { default = "" })) -- always the newest
   -- Our own of before a crash may still be there, and is waited for.
-  local heard = assert(c:member(path .. "/heard", "", { wait = 30 }))
+  local heard = assert(c:member(path .. "/heard", ""))
   local revision
   while true do
     local latest, text = orders.revision, orders:get()

@@ -23,7 +23,7 @@ end
 assert(c:ensure("/search/documents"))
 local documents = assert(c:live("/search/documents"))
 -- Our own of before a crash may still be there, and is waited for.
-local me = assert(c:member("/search/nodes/" .. address, "starting", { wait = 30 }))
+local me = assert(c:member("/search/nodes/" .. address, "starting"))
 http.serve(address, function(word)
   local lines = {}
   for file, count in pairs(index[word:lower()] or {}) do

@@ -45,7 +45,7 @@ end)
 describe("a member whose name is taken", function()
   -- One program has the name and is killed after `dies` seconds; the next wants it from the first second on.
   -- What the next is told, and when.
-  local function follow(dies, options)
+  local function follow(dies, options, meanwhile)
     local world, server, start = new_world()
     local told = {}
     local first = start("first", function(zk)
@@ -66,15 +66,30 @@ describe("a member whose name is taken", function()
     end, TIMEOUT)
     world:run(dies)
     first:kill()
+    if meanwhile then
+      meanwhile(world, server)
+    end
     world:run(100)
     return told
   end
 
   it("waits until the session of before a crash has ended", function()
-    local told = follow(2, { wait = 30 })
-    assert.is_nil(told.code)
-    assert.same({ "next", "next" }, { told.data, told.later })
-    assert.is_true(told.at > 2 and told.at < 2 + 2 * TIMEOUT, told.at)
+    for _, told in ipairs({ follow(2, { wait = 30 }), follow(1), follow(1, {}) }) do
+      assert.is_nil(told.code)
+      assert.same({ "next", "next" }, { told.data, told.later })
+      assert.is_true(told.at > 2 and told.at < 2 + 2 * TIMEOUT, told.at)
+    end
+  end)
+
+  it("waits longer by default if a restart of the server renews that session", function()
+    local told = follow(1, nil, function(world, server)
+      world:run(TIMEOUT - 1)
+      server:crash()
+      world:run(2 * TIMEOUT - 3)
+      server:start()
+    end)
+    assert.same({ "next" }, { told.data, told.code })
+    assert.is_true(told.at > 1 + 2 * TIMEOUT, told.at)
   end)
 
   it("is refused when the wait is over", function()
@@ -83,9 +98,9 @@ describe("a member whose name is taken", function()
     assert.is_true(told.at >= 6 and told.at < 6.1, told.at)
   end)
 
-  it("is refused at once without one", function()
+  it("is refused after two session timeouts by default", function()
     local told = follow(50)
-    assert.equal("NODEEXISTS", told.code)
-    assert.is_true(told.at < 1.1, told.at)
+    assert.same({ "NODEEXISTS", "first", 1 }, { told.code, told.data, told.watches })
+    assert.is_true(told.at >= 1 + 2 * TIMEOUT and told.at < 1.1 + 2 * TIMEOUT, told.at)
   end)
 end)

@@ -10,7 +10,7 @@
 --- that was read, and is never sent again without another read.
 ---
 --- Errors of the first creation are the caller's: NODEEXISTS (another client's node has the name),
---- NOAUTH. With `wait` a node in our place is waited out, for it may be our own of before a crash: one
+--- NOAUTH. The first creation waits for another session's node, which may be that of the program's crashed run: one
 --- watch, no polling. Later ones are tried again; a node of another client in our place is waited out.
 --- Connection loss: goes on. Cancellation of the first creation: nothing is left. A node that
 --- somebody deletes is made again.
@@ -28,6 +28,7 @@ local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 
 local RETRY = 1 -- seconds between attempts that the server refuses
+local EXPIRY = 2 -- session timeouts within which a server expires a silent session: it checks once in each tick
 local PATIENCE = 0.5 -- seconds that `close` waits for the deletion, which then continues in the background
 
 local Member = {}
@@ -54,7 +55,8 @@ local function is_own(self, stat)
   return owner ~= nil and (owner == self._session.id or self._owners[owner] == true)
 end
 
--- Returns true when the node exists and belongs to the present session; otherwise nil, message, code.
+-- Returns true when the node exists and belongs to the present session; otherwise nil, message, code, and the
+-- other session that owns the node.
 local function make(self, deadline)
   local client, path = self._client, self._path
   local limit = { deadline = deadline }
@@ -91,9 +93,11 @@ local function make(self, deadline)
         made, message, code = client:transaction():without_stats():delete(path, { version = stat.version })
           :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = by_caller })
       elseif stat then
-        local advice = stat.ephemeral_owner and not self._keeper and "; " .. errors.WAIT_FOR_NAME or ""
+        local owner = stat.ephemeral_owner
+        local advice = owner and ("; its owner is session %s: use another name, or stop that program and wait for its "
+          .. "session to expire"):format(owner) or ""
         return nil, ("NODEEXISTS: %s already exists and does not belong to this session%s"):format(path, advice),
-          "NODEEXISTS"
+          "NODEEXISTS", owner
       end
     elseif code == "NONODE" then
       made, message, code = parents.ensure(client, paths.parent(path), deadline)
@@ -195,24 +199,45 @@ local function remove(self)
   return true
 end
 
--- The first time. Who gives a time waits until then for a name that is taken.
+-- Waits until `deadline` for the node to be deleted, and then creates it. `taken` is the message if it stays.
+local function make_when_free(self, deadline, taken)
+  local client = self._client
+  while true do
+    local ok, message, code = gone(client, self._path, deadline, deadline)
+    if code == "TIMEOUT" and client.runtime:now() >= deadline then -- else it is that of a scope around us
+      return nil, taken, "NODEEXISTS"
+    elseif ok then
+      ok, message, code = make(self, deadline)
+    end
+    if code ~= "NODEEXISTS" then
+      return ok, message, code
+    end
+    taken = message
+  end
+end
+
+-- The first creation. By default it waits for as long as the session of a crashed run can last.
 local function make_first(self, waits)
   local client, deadline = self._client, self._client:deadline(waits)
   if deadline <= client.runtime:now() and client:present_session().connected then -- the server needs time to answer
     return make(self, math.min(client:answered(deadline), type(waits) == "table" and waits.deadline or math.huge))
   end
-  while true do
-    local ok, message, code = make(self, deadline)
-    if code ~= "NODEEXISTS" or not waits then
-      return ok, message, code
-    end
-    local free, why, what = gone(client, self._path, deadline, deadline)
-    if what == "TIMEOUT" and client.runtime:now() >= deadline then -- else it is that of a scope around us
-      return nil, message, code
-    elseif not free then
-      return nil, why, what
-    end
+  local ok, message, code, owner = make(self, deadline)
+  local in_request = client.runtime.scheduler.in_request
+  if code ~= "NODEEXISTS" or not (waits or owner) then
+    return ok, message, code
+  elseif waits or in_request and in_request() then
+    return make_when_free(self, deadline, message)
   end
+  local seconds = EXPIRY * (client:present_session().timeout or client.connection.session_timeout)
+  local attaches = client.connection:metrics().attaches
+  client.connection:log("warning", ("%s already exists; waiting up to %g s for its session, %s, to expire")
+    :format(self._path, seconds, owner))
+  ok, message, code = make_when_free(self, client.runtime:now() + seconds, message)
+  if code == "NODEEXISTS" and (client.connection.outage or client.connection:metrics().attaches > attaches) then
+    return make_first(self) -- a restarted server or a new leader gives each session a full timeout
+  end
+  return ok, message, code
 end
 
 -- Splits the options into those of a wait (or nil), the set of sessions to replace, and `container`.

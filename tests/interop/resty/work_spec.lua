@@ -66,6 +66,17 @@ local PARTITION = [[
   ngx.say(first)
 ]]
 
+-- Another session has the name for longer than a request waits.
+local MEMBER = [[
+  local c, other = zk.client(), assert(zk.connect("%s", { timeout = 30 }))
+  assert(other:member("/member", "", 30))
+  local task = zk.spawn(function() return c:member("/member", "new") end)
+  ngx.say((select(3, c:member("/member", ""))))
+  assert(not task:wait(0.5))
+  other:close()
+  ngx.say(tostring(select(2, assert(task:wait(30)))))
+]]
+
 describe("tasks in nginx #once", function()
   local zookeeper, server
 
@@ -78,6 +89,7 @@ describe("tasks in nginx #once", function()
       abandon = ABANDON,
       succeed = SUCCEED,
       partition = PARTITION,
+      member = MEMBER:format(zookeeper.connect_string),
     } })
   end)
 
@@ -98,6 +110,10 @@ describe("tasks in nginx #once", function()
 
   it("share the children of a node", function()
     assert.equal("a\n", (server:get("/partition")))
+  end)
+
+  it("wait for the name of a member, which a request does only briefly", function()
+    assert.matches('^NODEEXISTS\n.*member /member: "new"', (server:get("/member")))
   end)
 
   it("follow an election for ever", function()

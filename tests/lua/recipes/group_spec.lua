@@ -32,7 +32,7 @@ describe("a group", function()
     assert.equal(assert(c:exists("/app/group/ann")).ctime / 1000, list[1].since)
     assert(ann:close())
     assert.equal("bob=", names_of(group:members()))
-    assert.equal("NODEEXISTS", select(3, group:join("bob")))
+    assert.equal("NODEEXISTS", select(3, group:join("bob", "", 0)))
   end)
 
   it_waits("gives lists that are independent of each other", function(_, _, group)

@@ -10,10 +10,10 @@ local function check_name(name, what)
 end
 
 --- Offers a service. The result has `set(address)` and `close()`.
-function services.offer(c, service, instance, address)
+function services.offer(c, service, instance, address, wait)
   check_name(service, "service")
   check_name(instance, "instance")
-  return c:member("/services/" .. service .. "/" .. instance, address)
+  return c:member("/services/" .. service .. "/" .. instance, address, wait)
 end
 
 --- Follows who offers a service.

@@ -153,10 +153,10 @@ describe("a directory of services", function()
 
   it("does not let two have one name", patience.test(function()
     offer("a")
-    local none, message, code = services.offer(assert(server:client()), "mail", "a", "b:25")
+    local none, message, code = services.offer(assert(server:client()), "mail", "a", "b:25", 0)
     assert.is_nil(none)
     assert.equal("NODEEXISTS", code)
-    assert.matches("does not belong to this session; after a restart, use { wait = SECONDS }", message)
+    assert.matches("does not belong to this session; its owner is session 0x%x+: use another name", message)
     assert.equal("a:25", find():pick())
   end))
 

@@ -205,7 +205,7 @@ stored.member = {
     return assert(c:member("/m", "address"))
   end,
   read = function(c)
-    equal("NODEEXISTS", code_of(c:member("/m", "other")))
+    equal("NODEEXISTS", code_of(c:member("/m", "other", 0)))
     equal("address", c:get("/m"))
   end,
 }
