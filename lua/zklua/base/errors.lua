@@ -35,9 +35,6 @@ M.ENABLE_RECONFIG = "set reconfigEnabled=true in every zoo.cfg, or change the se
 --- The advice for AUTHFAILED with a scheme other than digest. cli/shell/advice.lua extends it.
 M.CHECK_SCHEME = "check that the server supports the scheme"
 
---- The advice for NODEEXISTS from a member or a registration. cli/shell/advice.lua replaces it.
-M.WAIT_FOR_NAME = "after a restart, use { wait = SECONDS } to wait until the old session has expired"
-
 -- {path}, {parent}, {op} and {detail} are filled in; a function chooses by operation and detail.
 local SENTENCES = {
   NONODE = function(op)

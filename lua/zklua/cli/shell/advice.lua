@@ -56,7 +56,6 @@ return function(message, command)
     message = replace(message, errors.ADVICE[key], advice)
   end
   message = replace(message, request_max.HINT, REQUEST_MAX)
-  message = replace(message, errors.WAIT_FOR_NAME, "after a restart, retry when the old session has expired")
   if not message:find(CHECK_SCHEME, 1, true) then -- a message can pass through here twice
     message = replace(message, errors.CHECK_SCHEME, CHECK_SCHEME)
   end
