@@ -114,7 +114,8 @@ function zk.start(options) end
 ---
 --- A call to the server times out after the `timeout` of `zk.start`, by default 1 s. Most calls that take `wait`,
 --- such as `lock:with` or `queue:take`, end after 1 s whatever that option is. Pass `wait` to wait longer.
---- `election:campaign`, `cache:ready`, `live:wait`, streams and the `each` methods have no default limit.
+--- `election:campaign`, `cache:ready`, `live:wait`, streams and the `each` methods have no default limit. In a timer
+--- or a task, `c:member` waits up to two session timeouts for a name that is taken.
 ---
 --- #### The shared session
 ---

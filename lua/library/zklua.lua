@@ -5339,21 +5339,23 @@ function Countdown:reports(options) end
 ---@field container boolean|nil  create missing parents as containers; false creates persistent nodes. Default: true.
 
 --- Creates an ephemeral node, and recreates it after a session expiry or a deletion, until the member is closed.
---- Returns when the node has been created for the first time. Without `wait`, the call fails at once if the name is
---- taken.
+--- Returns when the node has been created for the first time. If another session has the name, the call waits for
+--- that session to expire.
 ---
 --- ```lua
---- local member = assert(c:member("/servers/web-1", "10.0.0.7:80", { wait = 30 }))
+--- local member = assert(c:member("/servers/web-1", "10.0.0.7:80"))
 --- print((c:get("/servers/web-1"))) --> 10.0.0.7:80
 --- assert(member:close())
 --- ```
 ---
---- Errors: NODEEXISTS (the node is persistent or another session's, and still exists after `wait`), NOAUTH.
+--- Errors: NODEEXISTS (the node is persistent or another session's, and still exists after the wait), NOAUTH.
 ---
 --- #### Restarting under the same name
 ---
---- A program that restarts after a crash finds its old node until the old session expires. Pass a `wait` that is longer
---- than the session timeout.
+--- A program that restarts after a crash finds its old node until the old session expires. So without `wait`, the call
+--- logs a warning and waits up to twice the client's session timeout, and again if the connection was lost meanwhile.
+--- In an nginx request it waits 1 second. It does not wait for a persistent node. Pass `wait = 0` to fail at once, or a
+--- longer `wait` if the old run had a longer session timeout.
 ---
 --- A successor that knows its predecessor's session ID can pass that ID in `replaces` instead. The node is then
 --- replaced in one transaction, so no read finds it missing.
@@ -5375,7 +5377,7 @@ function Countdown:reports(options) end
 ---
 --- A `wait` above 0 also limits the wait for the server. With `wait = 0`, a connected client gives the server its
 --- `timeout` to answer, and a disconnected one fails at once. Without `wait` or the client's `fail_fast`, the call
---- waits indefinitely, or 1 second in nginx.
+--- waits indefinitely for the server, or 1 second in nginx.
 ---@param path string  path of the node
 ---@param data string  the node's data
 ---@param options zklua.MemberOptions|number|nil  a number is `wait`: how many seconds to wait if the name is taken
@@ -5392,7 +5394,7 @@ local Member = {}
 --- Changes the node's data, and the data with which the node is recreated.
 ---
 --- ```lua
---- local member = assert(c:member("/servers/web-1", "starting", { wait = 60 }))
+--- local member = assert(c:member("/servers/web-1", "starting"))
 --- assert(member:set("ready"))
 --- ```
 ---
@@ -5440,7 +5442,7 @@ function Member:close() end
 ---
 --- ```lua
 --- local group = c:group("/servers/web")
---- local me = assert(group:join("web-3", "10.0.0.7:80", { wait = 60 }))
+--- local me = assert(group:join("web-3", "10.0.0.7:80"))
 --- for _, member in ipairs(assert(group:members())) do
 ---   print(member.name, member.data) --> web-3 10.0.0.7:80
 --- end
@@ -5471,7 +5473,7 @@ local MemberGroup = {}
 --- Errors: NODEEXISTS (another session or a persistent node has this name), NOAUTH.
 ---@param name string  the member's name, unique in the group; must be a valid node name
 ---@param data string|nil  data that other clients can read; default ""
----@param options zklua.WaitOptions|number|nil  how long to wait if the name is taken; by default the call fails at once
+---@param options zklua.WaitOptions|number|nil  how long to wait if the name is taken; default: see `c:member`
 ---@return zklua.Member|nil member  a handle for the membership
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -5494,7 +5496,7 @@ function MemberGroup:members(options) end
 --- local group = c:group("/servers/web")
 --- local changes = group:changes() -- or: for members in group:changes() do
 --- print(#assert(changes:next())) --> 0
---- assert(group:join("web-1", "", { wait = 60 }))
+--- assert(group:join("web-1"))
 --- print(#assert(changes:next())) --> 1
 --- ```
 ---@return zklua.Changes changes  the stream
@@ -5504,7 +5506,7 @@ function MemberGroup:changes() end
 ---
 --- ```lua
 --- local group = c:group("/servers/web")
---- assert(group:join("web-1", "", { wait = 60 }))
+--- assert(group:join("web-1"))
 --- print(assert(group:wait(1, { wait = 30 }))[1].name) --> web-1
 --- ```
 ---
@@ -5710,12 +5712,11 @@ local Discovery = {}
 --- instance's node, so its notes apply.
 ---
 --- ```lua
---- local registration = assert(c:discovery("/services"):register("api", { id = "api-1", port = 8080 }, { wait = 60 }))
+--- local registration = assert(c:discovery("/services"):register("api", { id = "api-1", port = 8080 }))
 --- assert(registration:close()) -- deregisters the instance
 --- ```
 ---
---- Errors: NODEEXISTS (another session has this `id`; after a restart, use `wait` until the old session has expired),
---- NOAUTH.
+--- Errors: NODEEXISTS (another session still has this `id` after the wait), NOAUTH.
 ---
 --- #### Payload formats
 ---
@@ -5744,7 +5745,7 @@ local Discovery = {}
 --- Do not use `c:set` for this, because its change is lost when the node is recreated.
 ---@param service string  name of the service
 ---@param instance zklua.InstanceFields  address, port and other details
----@param options zklua.WaitOptions|number|nil  how long to wait if the `id` is taken; by default the call fails at once
+---@param options zklua.WaitOptions|number|nil  how long to wait if the `id` is taken; default: see `c:member`
 ---@return zklua.Member|nil registration  a handle for the registration
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
