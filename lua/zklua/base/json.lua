@@ -7,7 +7,7 @@ local stored = require "zklua.base.node_text"
 local json = {}
 
 local DEPTH_MAX = 100
-local WHOLE_MAX = 2 ^ 53
+local WHOLE_MAX = 2 ^ 63
 local WORDS = { ["true"] = true, ["false"] = false }
 local ESCAPES = { b = "\b", f = "\f", n = "\n", r = "\r", t = "\t" }
 
@@ -155,7 +155,7 @@ local function encode(any, depth)
   elseif kind == "boolean" then
     return tostring(any)
   elseif kind == "number" and any - any == 0 then
-    return (any % 1 == 0 and math.abs(any) < WHOLE_MAX and "%.0f" or "%.17g"):format(any)
+    return (any % 1 == 0 and any >= -WHOLE_MAX and any < WHOLE_MAX and "%d" or "%.17g"):format(any)
   elseif kind ~= "table" or depth == DEPTH_MAX then
     error(kind == "table" and "nested too deeply" or ("cannot encode %s as JSON"):format(tostring(any)), 0)
   end

@@ -6,6 +6,7 @@ describe("a record as JSON", function()
   for text, value in pairs({
     ['{"a":1,"b":"x/y","c":[1,2]}'] = { c = { 1, 2 }, a = 1, b = "x/y" },
     ['{"zxid":9007199254740991}'] = { zxid = 2 ^ 53 - 1 },
+    ['{"id":1152921504606846977}'] = { id = 1152921504606846977 },
     ['{"seconds":0.5}'] = { seconds = 0.5 },
     ['{"names":[]}'] = { names = {} },
     ['{"data":"größe\\n"}'] = { data = "größe\n" },

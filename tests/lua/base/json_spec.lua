@@ -35,6 +35,11 @@ describe("JSON", function()
     assert.equal('{"a":{},"b":1}', json.encode({ b = 1, a = {} }))
   end)
 
+  it("keeps every digit of an integer", function()
+    local digits = require("zklua.base.compat").jit and "1152921504606846976" or "1152921504606846977" -- LuaJIT has only floats
+    assert.equal(("[%s,-%s]"):format(digits, digits), json.encode(json.decode(("[%s,-%s]"):format(digits, digits))))
+  end)
+
   it("does not write what has none", function()
     local circle = {}
     circle.circle = circle

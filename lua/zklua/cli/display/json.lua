@@ -1,6 +1,6 @@
 --- Records as JSON, one a line, their fields in the order of the alphabet, so that two runs can be
 --- compared. Bytes that are no text go as `NAME_base64`.
-local cjson = require "cjson".new()
+local cjson = require("zklua.cli.display.exact_cjson").plain()
 local base64 = require "zklua.cli.display.base64"
 local core = require "zklua.core"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -11,7 +11,7 @@ local M = {}
 --- JSON's null.
 M.null = cjson.null
 
-local WHOLE_MAX = 2 ^ 53 -- cjson rounds to 14 digits; a zxid has more
+local WHOLE_MAX = 2 ^ 63 -- cjson rounds to 14 digits; a zxid has more
 
 local encode
 local quote = core.quote
@@ -35,8 +35,8 @@ local function object(value)
 end
 
 function encode(value)
-  if type(value) == "number" and value % 1 == 0 and value > -WHOLE_MAX and value < WHOLE_MAX then
-    return ("%.0f"):format(value)
+  if type(value) == "number" and value % 1 == 0 and value >= -WHOLE_MAX and value < WHOLE_MAX then
+    return ("%d"):format(value)
   elseif type(value) == "string" and quote(value) then
     return quote(value)
   elseif type(value) ~= "table" then

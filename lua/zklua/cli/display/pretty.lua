@@ -1,6 +1,6 @@
 --- JSON with its lines broken. Only blanks between its parts change: keys keep their order, numbers
 --- their digits, strings their escapes.
-local cjson = require "cjson".new()
+local cjson = require("zklua.cli.display.exact_cjson").plain()
 
 cjson.decode_invalid_numbers(false)
 cjson.decode_max_depth(40) -- nobody reads deeper, and 1 MB of brackets would become 1 GB of blanks
