@@ -5734,7 +5734,7 @@ local Discovery = {}
 --- and clients see the change shortly after the call. They drop an instance whose record is invalid.
 ---
 --- ```lua
---- local cjson = require "cjson" -- rounds numbers to 14 digits
+--- local cjson = require "cjson" -- outside the executable, it rounds integers to 14 digits
 --- local services = c:discovery("/services")
 --- local registration = assert(services:register("api", { id = "a", port = 80, payload = { weight = 1 } }))
 --- local record = cjson.decode((assert(c:get("/services/api/a"))))
