@@ -8,6 +8,7 @@ local api_variable = require "zklua.base.api_variable"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
 local escape = require "zklua.base.escape"
+local exact_cjson = require "zklua.cli.display.exact_cjson"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
@@ -411,6 +412,7 @@ function Run:read_settings()
 end
 
 local function run(host, plan)
+  exact_cjson.install()
   local program, message, status = load_program(plan)
   if not program then
     complain(message)
