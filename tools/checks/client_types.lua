@@ -11,6 +11,7 @@
 ---@field id string
 ---@field prefix string|false  the root of a view
 ---@field keeps_parents boolean|nil  see contender/parents.lua
+---@field check_parents (fun(deadline: number|nil): any, any, string|nil)|nil  likewise
 local Client = {}
 
 ---@param connection zklua.Connection

@@ -45,6 +45,15 @@ function parents.client_for(client, container, dialect, is_queue)
   return setmetatable({ keeps_parents = not container }, { __index = client })
 end
 
+--- Returns a view that creates no parents unless `check` succeeds. It is for a recipe that needs data in its own path,
+--- which must therefore not become a container.
+---@param client zklua.Client
+---@param check fun(deadline: number|nil): any, any, string|nil
+---@return zklua.Client client
+function parents.only_if(client, check)
+  return setmetatable({ check_parents = check }, { __index = client })
+end
+
 ---@param client zklua.Client
 ---@param path string
 ---@param deadline number|nil
@@ -75,6 +84,12 @@ end
 ---@param deadline number|nil
 ---@return true|nil, string|nil message, string|nil code
 function parents.ensure(client, path, deadline)
+  if client.check_parents then
+    local ok, message, code = client.check_parents(deadline)
+    if not ok then
+      return nil, message, code
+    end
+  end
   if not emulates_containers(client) then
     return retry.ensure(client, path, deadline)
   end

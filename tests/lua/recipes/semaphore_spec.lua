@@ -226,7 +226,7 @@ describe("a semaphore", function()
     local semaphore = c:semaphore("/s")
     assert.equal("BADDATA", select(3, semaphore:acquire()))
     assert.equal("BADDATA", select(3, c:semaphore("/never", { dialect = "kazoo" }):acquire()))
-    assert(c:set("/s", "many"))
+    assert(c:create("/s", "many")) -- the failure has left no container
     local nothing, message, code = semaphore:acquire()
     assert.same({ n = 2, nil, "BADDATA" }, { n = 2, nothing, code })
     assert.matches("BADDATA: /s does not contain a valid number of permits", message, 1, true)

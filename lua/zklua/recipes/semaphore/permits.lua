@@ -64,8 +64,14 @@ function M.new(client, path, options)
   elseif path == "/" then
     wrong("path must not be \"/\"")
   end
+  local self
+  if not options.permits then
+    client = parents.only_if(client, function(deadline)
+      return self:number(deadline)
+    end)
+  end
   local line = Line.new(client, path .. layout.waiting, { what = "semaphore", id = options.id, dialect = dialect })
-  return setmetatable({
+  self = setmetatable({
     path = path,
     what = "semaphore",
     id = line.id,
@@ -76,6 +82,7 @@ function M.new(client, path, options)
     _held = { path = path .. layout.holders, client = client, layout = layout, read = read_held },
     _suffix = SUFFIXES[dialect],
   }, Permits)
+  return self
 end
 
 --- How many there are.
