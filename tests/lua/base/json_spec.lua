@@ -36,7 +36,8 @@ describe("JSON", function()
   end)
 
   it("keeps every digit of an integer", function()
-    local digits = require("zklua.base.compat").jit and "1152921504606846976" or "1152921504606846977" -- LuaJIT has only floats
+    local has_integers = not require("zklua.base.compat").jit
+    local digits = has_integers and "1152921504606846977" or "1152921504606846976"
     assert.equal(("[%s,-%s]"):format(digits, digits), json.encode(json.decode(("[%s,-%s]"):format(digits, digits))))
   end)
 
