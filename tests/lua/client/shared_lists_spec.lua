@@ -21,7 +21,7 @@ describe("a table that the program modifies", function()
 
   before_each(function()
     c = us:client()
-    services = c:discovery("/services")
+    services = c:discovery("/services", { container = false })
     for _, id in ipairs({ "a", "b", "c" }) do
       assert(services:register("pay", { id = id }))
     end

@@ -108,8 +108,7 @@ describe("a rwlock", function()
       assert(other:release())
       zk.sleep(0.02)
       assert.is_false(writer:done())
-      assert(c:set(path, "x"))
-      assert(held:set(path, "y")) -- its guard is the new node
+      assert(held:set(path .. "-data", "y", { create = true })) -- its guard is the new node
       assert(held:release())
       local last = held_by(writer)
       assert.is_true(last.token > token)

@@ -59,7 +59,7 @@ describe("a client whose server hangs", function()
     assert.same({ "disconnected: no answer", "connected" }, states)
     assert.equal(id, c:session().id)
     assert.is_true(held:valid({ strict = true }))
-    assert(held:set(path, "still held"))
+    assert(held:create(path .. "-data", "still held"))
   end
 
   it("moves to another one and keeps its lock", function()
