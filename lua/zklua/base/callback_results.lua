@@ -81,14 +81,13 @@ end
 --- Returns the results with which a function ends `source:each`. After nil and a message, `each` continues, so the
 --- message is logged.
 ---@param source table  a stream, a live value or settings
----@param first any
 ---@param ... any
 ---@return any ...
-function callback_results.of_each(source, first, ...)
-  if first ~= nil then
-    return first, ...
+function callback_results.of_each(source, ...)
+  if ... ~= nil then
+    return ...
   end
-  local message = callback_results.message(nil, ...)
+  local message = callback_results.message(...)
   local runtime, connection = ignored.find_log(message and source)
   local task = runtime and runtime:current()
   if runtime and not (task and task:cut_short()) then
