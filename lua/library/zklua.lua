@@ -3565,7 +3565,8 @@ function Held:with(options, fn) end
 --- * A write of data fails with BADARGUMENTS if the client's own recipes have created the container. Other clients, such
 ---   as `zklua set`, cannot tell a container from a persistent node.
 --- * Without `container = false`, a fenced write to the hold's own path also fails if that node had contenders before
----   and has never had data, since another client may have created it as a container.
+---   and has never had data, since another client may have created it as a container. It succeeds if the client has
+---   called `c:create` or `c:ensure` for that path before.
 --- * On a server without containers, the clients delete the empty nodes instead, except those of a countdown.
 ---
 --- #### Cleanup rate of containers

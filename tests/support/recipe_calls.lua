@@ -450,7 +450,7 @@ for variant, options in pairs({ [""] = {}, [" with a prefix #heavy"] = { dialect
 end
 
 add("Held:set of the lock's own path #heavy", { before = function(c)
-  assert(c:create("/l") and hold(c):release())
+  assert(c:create("/l", "0") and hold(c):release())
   return hold(c)
 end }, method("set", "/l", "a"))
 

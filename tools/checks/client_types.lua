@@ -223,6 +223,8 @@ function Runtime.warn_now(runtime, message) end
 ---@field before_close fun(timeout: number)|nil
 ---@field after_close fun(deadline: number)|nil
 ---@field containers zklua.Containers|nil
+---@field persistent table<string, true>
+---@field note_persistent fun(self: zklua.Connection, path: string)
 ---@field counter_writers table<string, zklua.counter.Writer>|nil
 ---@field empty_parents zklua.EmptyParents|nil
 ---@field queue_consumers table<string, zklua.QueueConsumer>|nil

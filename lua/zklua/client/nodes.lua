@@ -336,6 +336,8 @@ local function create(self, path, data, options, surplus)
   parents_acl(options) -- raises for an invalid ACL
   if options and options.parents_acl and not options.parents then
     wrong("parents_acl requires parents = true")
+  elseif mode == MODES.plain and (data == nil or data == "" or data == null) then
+    connection:note_persistent(full)
   end
   return send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once)
 end

@@ -114,7 +114,8 @@ function container_data.kept(client, path)
 end
 
 --- Returns a message and a code if the holder of `node` must not write data to that node's parent. The parent counts
---- as a container if it had contenders before and has never had data. This costs one request for each path.
+--- as a container if it had contenders before and has never had data, unless the program creates it first. This costs
+--- one request for each path.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
 ---@param limits { deadline: number, fail_fast: boolean|nil }
@@ -122,7 +123,8 @@ end
 function container_data.check_parent(client, node, limits)
   local connection, path = client.connection, client:resolve(node.parent)
   local _, sequence = core.split_sequence(node.name)
-  if entry_of(connection, path) ~= nil or (sequence or 0) == 0 or not creates_containers(client) then
+  if entry_of(connection, path) ~= nil or connection.persistent[path] or (sequence or 0) == 0
+    or not creates_containers(client) then
     return nil
   end
   local stat, message, code = read_stat(client, node.parent, limits.deadline, limits.fail_fast)

@@ -45,6 +45,16 @@ describe("data in a recipe's path", function()
     assert(creator:transaction():set("/l", ""):set("/l", zk.null):commit())
   end)
 
+  it("is accepted after other contenders if the program creates the node first", function()
+    for _, create in ipairs({ "create", "ensure" }) do
+      local path, first, second = "/" .. create, us:client(), us:client()
+      assert(first[create](first, path))
+      assert(first:lock(path):with(function() end))
+      second[create](second, path)
+      assert(second:lock(path):with(function(held) assert(held:set(path, "100")) end))
+    end
+  end)
+
   it("is accepted in a node that the program has created", function()
     local c = us:client()
     assert(c:lock("/replaced"):with(function() end))
@@ -74,7 +84,7 @@ describe("data in a recipe's path", function()
 
   it("is accepted in a suspected node with container = false", function()
     local c = us:client()
-    assert(c:create("/l") and c:lock("/l"):with(function() end))
+    assert(us.observer:create("/l") and c:lock("/l"):with(function() end))
     for _, container in ipairs({ true, false }) do
       assert(c:lock("/l", { container = container }):with(function(held)
         assert.equal(container, is_refused(held:set("/l", "100")))
