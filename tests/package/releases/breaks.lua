@@ -10,6 +10,12 @@ local function page(path, step)
   return { example = path, case = ("the commands of #once %s work as they stand"):format(path), step = step }
 end
 
+-- Its copy of nginx_file.lua reads the exit status of a failed zk.run.
+local function nginx_upstream(case)
+  return { example = "scripts/nginx_file.lua", case = "nginx_upstream.lua #once " .. case,
+    step = "Copy `scripts/nginx_file.lua` again" }
+end
+
 ---@type tests.Break[]
 return {
   page("docs/reference/api-0.1.md", "ZKLUA_API"),
@@ -17,4 +23,10 @@ return {
   page("docs/reference/api-0.4.md", "ZKLUA_API"),
   page("docs/reference/api-0.5.md", "ZKLUA_API"),
   page("docs/reference/api-0.6.md", "ZKLUA_API"),
+  { example = "docs/reference/api/concurrency.md", case = "the example at docs/reference/api/concurrency.md:496 runs",
+    step = '`zk.run` returns `nil, message, "COMMANDFAILED", result`' }, -- it prints the fourth value too
+  nginx_upstream("restores the old file if the new one makes the whole configuration invalid"),
+  nginx_upstream("installs its file while the rest of the configuration is invalid, as when another upstream is "
+    .. "missing"),
+  nginx_upstream("leaves out an address that nginx rejects, and keeps the old file if that leaves none"),
 }

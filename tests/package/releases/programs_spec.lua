@@ -19,8 +19,10 @@ local RUNS = {
   { "lua/api/examples", "--filter=^the.example.at" },
   { "scripts/apisix", "--filter-out=in.stream" }, -- Debian's nginx lacks the module
   { "scripts/redis_sidecar", "--filter=never.has.two" },
+  -- These two cases break as those in breaks.lua do, but only show it after a long wait or with a privilege.
+  { "scripts/nginx_upstream", "--filter-out=lets.no.name", "--filter-out=adds.a.host.name" },
 }
-for spec in ([[scripts/nginx scripts/nginx_upstream scripts/locks scripts/queue_forward scripts/rolling_restart
+for spec in ([[scripts/nginx scripts/locks scripts/queue_forward scripts/rolling_restart
   scripts/scripts scripts/search scripts/sharing scripts/tasks scripts/textbook scripts/watching interop/procedures
   interop/production interop/membership docs/luasocket docs/nginx_lock docs/stages docs/step_down
   docs/worker_unit]]):gmatch("%S+") do
@@ -56,7 +58,8 @@ local function run_specs(release)
   for i, one in ipairs(RUNS) do
     wait_for_fewer_than(AT_ONCE)
     processes[i] = program.start({ "timeout", "--kill-after=10", LIMIT, "busted", "-o", "TAP",
-      ("tests/%s_spec.lua"):format(one[1]), one[2] }, { cwd = one.reads_own_help and release.source or tree, env = {
+      ("tests/%s_spec.lua"):format(one[1]), one[2], one[3] }, {
+      cwd = one.reads_own_help and release.source or tree, env = {
       ZKLUA_SPECS_BUILD = one.reads_own_help and tree .. "/own_library" or "./build/release", ZKLUA_SPECS_BUILT = "1",
       ZKLUA_SPECS_SERVER = "zklua", LUA_PATH = false, LUA_CPATH = false,
       SHLVL = "1" } }) -- or `bash -c` with a socket as its input reads the user's ~/.bashrc
