@@ -2706,7 +2706,8 @@ function Live:get() end
 ---
 --- A value can be updated while the program does not wait: see "Programs that block the event loop" under `c:cache`.
 --- `wait` without a condition returns at once after such an update, unless the program has already received the new
---- data from `data`, `get`, `wait` or `each`.
+--- data from `data`, `get`, `wait` or `each`. It also returns at once if the version that the program last read was out
+--- of date: see "Data and version" under `c:live`.
 ---@param predicate (fun(data: string|nil, stat: zklua.Stat|nil): boolean)|nil  the condition, or nil for any change
 ---@param timeout number|nil  seconds to wait. Default: no limit.
 ---@return string|false|nil data  the node's data; false if the node does not exist and there is no `default`

@@ -98,7 +98,7 @@ function Live:wait(predicate, timeout)
   end
   local deadline = value.runtime:deadline(timeout)
   value.refresh()
-  local seen = value.is_unseen and not predicate and value.revision - 1 or value.revision
+  local seen = (value.is_unseen or value.is_version_old) and not predicate and value.revision - 1 or value.revision
   while not predicate or not predicate(hand_out(value)) do
     local ok, message, code = value:wait_change(seen, deadline, self)
     if not ok then
@@ -109,6 +109,7 @@ function Live:wait(predicate, timeout)
     seen = value.revision
   end
   local data, stat = hand_out(value)
+  value.is_version_old = false
   return data or false, stat
 end
 

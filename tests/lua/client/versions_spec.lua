@@ -39,6 +39,15 @@ describe("in a program that waits,", function()
     ["cache.revision with a list"] = { revision, function() return tonumber(cache:list()[2].data) end },
   }
 
+  it("live:wait returns at once after a version that was out of date, and only once", function()
+    assert(live:get())
+    change()
+    local version, data = live.stat.version, live:get()
+    assert.same({ 0, "1" }, { version, data })
+    assert.equal("1", (live:wait(nil, 0)))
+    assert.equal("TIMEOUT", select(3, live:wait(nil, 0)))
+  end)
+
   for name, readers in pairs(VERSIONS) do
     local version, data = readers[1], readers[2]
 

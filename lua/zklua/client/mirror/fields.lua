@@ -23,6 +23,7 @@ function M.begin(value)
   value.read_count, value.data_read, value.previous_from, value.round_from = 0, 0, 1, 1
   value.view, value.wait_count = false, false
   value.site, value.first_field, value.pass_from = false, false, 1 -- of the line that read last
+  value.is_version_old = false -- the last one that was read: the program may have taken it for "no change"
   value.data_passes = 0 -- how many of its passes in a row have read the data
 end
 
@@ -73,6 +74,7 @@ function M.read(value, field)
   local leads_round = last >= value.previous_from and value.data_read < value.round_from
   local leads_pass = value.data_passes > 1 and value.data_read < value.pass_from -- one could be `stat`, `data`, `stat`
   local held = versions.read(own, view, site, leads_round or leads_pass)
+  value.is_version_old = held.revision < view.revision
   if field == "revision" then
     return held.revision
   end
