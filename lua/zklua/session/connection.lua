@@ -24,8 +24,8 @@ Connection.__index = Connection
 local M = {}
 
 local CALL = check.kinds({})
+local PERSISTENT_BYTES_MAX = 32768 -- of the paths in `persistent`; then it forgets them all
 --- Ephemerals remembered for the news of an expiry; later ones are not in the list.
-local PERSISTENT_MAX = 1000 -- paths in `persistent`; then it forgets them all
 local EPHEMERALS_MAX = 100000
 local CLOSE_TIMEOUT_MAX = 5 -- seconds a close waits unless told
 --- Open clients of a program that may have forgotten to close them: nothing else ends them.
@@ -81,7 +81,7 @@ function M.new(runtime, options)
     },
     ephemerals = {}, -- path -> whether the program has created it, rather than a recipe for its own use
     ephemeral_count = 0,
-    persistent = {}, persistent_count = 0, -- see note_persistent
+    persistent = {}, persistent_bytes = 0, -- see note_persistent
     recreated = {}, -- the paths of members' nodes, which the next session gets too
     check_at = runtime.scheduler.refresher and 0 or math.huge, -- see after_idle.lua; only luv's loop can be absent
     settling = nil, -- the wake-up events of the calls that wait there
@@ -493,10 +493,10 @@ end
 
 --- The program creates `path` as an empty persistent node, unless it exists. See contender/parents/container_data.lua.
 function Connection:note_persistent(path)
-  if self.persistent_count == PERSISTENT_MAX then
-    self.persistent, self.persistent_count = {}, 0
+  if self.persistent_bytes > PERSISTENT_BYTES_MAX then
+    self.persistent, self.persistent_bytes = {}, 0
   end
-  self.persistent_count = self.persistent_count + (self.persistent[path] and 0 or 1)
+  self.persistent_bytes = self.persistent_bytes + (self.persistent[path] and 0 or #path)
   self.persistent[path] = true
 end
 
