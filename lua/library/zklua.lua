@@ -2651,8 +2651,8 @@ function Stream:close() end
 --- A version is never newer than the data that the program last read. That holds for `live.stat`, `live.revision` and
 --- `cache.revision`, also across waits. So a write with `live.stat.version` fails if `live.data` was out of date.
 ---
---- A line that polls the version is the exception: it gets the newest one, and so do the reads after it. Each caller of
---- a helper function counts as a line of its own. A line polls in these cases:
+--- A line that polls the version is the exception: it gets the newest one, and so do its task's next reads. Each caller
+--- of a helper function counts as a line of its own. A line polls in these cases:
 ---
 --- * It first ran before the program had read any data.
 --- * It reads the version twice with a wait in between, or four times, without a read of the data. If it goes on to read

@@ -62,6 +62,22 @@ describe("in a program that waits,", function()
       end
     end)
 
+    it(name .. " stays with the data while another task polls it", function()
+      local polled
+      local monitor = zk.spawn(function()
+        repeat
+          polled = version()
+        until not zk.pause()
+      end)
+      for _ = 1, 3 do
+        local read = data()
+        change()
+        repeat assert(zk.pause()) until polled == count
+        assert.equal(read, version())
+      end
+      monitor:cancel()
+    end)
+
     it(name .. " shows each change to a loop that reads the data only then", function()
       local seen
       for _ = 1, 6 do

@@ -69,6 +69,9 @@ function M.read(value, field)
     if own.held and own.held.exists ~= view.exists then -- `stat` must agree with this answer
       own.held = view
     end
+    if own.polled and own.polled.exists ~= view.exists then
+      own.polled = view
+    end
     return view.exists
   end
   local leads_round = last >= value.previous_from and value.data_read < value.round_from

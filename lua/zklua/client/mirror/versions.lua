@@ -7,12 +7,17 @@
 --- * if it first ran before the program had read any data;
 --- * once it has run twice in a row with a wait in between, or POLLS times, with no read of the data in between.
 ---
---- It stops polling if it goes on to read the data too, because its reads cannot be told apart.
+--- It stops polling if it goes on to read the data too, because its reads cannot be told apart. Until the next read of
+--- data, the task that has polled gets that version on its other lines too.
+
+local running = coroutine.running
 
 local POLLS = 4 -- one line may read the version up to three times, as in `live.stat and live.stat.version`
 
 ---@class zklua.Versions
----@field held any  the version of the last read of data, or of a later poll; false before any data is read
+---@field held any  the version of the last read of data; false before any data is read
+---@field polled any  the version of a later poll, or false
+---@field poller thread|nil  that has polled
 ---@field site integer|false  of the last read, if that was of the version
 ---@field runtime zklua.Runtime
 ---@field polling table<integer, boolean>  by call site
@@ -26,8 +31,8 @@ local M = {}
 ---@param runtime zklua.Runtime
 ---@return zklua.Versions
 function M.new(runtime)
-  return { runtime = runtime, held = false, site = false, polling = {}, counts = {}, counted = {}, epoch = 0,
-    wait_count = 0 }
+  return { runtime = runtime, held = false, polled = false, site = false, polling = {}, counts = {}, counted = {},
+    epoch = 0, wait_count = 0 }
 end
 
 --- The program reads data.
@@ -40,7 +45,7 @@ function M.hold(self, version, site)
     if site and site == self.site then
       self.polling[site] = false
     end
-    self.site, self.epoch = false, self.epoch + 1
+    self.site, self.polled, self.epoch = false, false, self.epoch + 1
   end
 end
 
@@ -60,9 +65,10 @@ function M.read(self, newest, site, is_poll)
   end
   self.site, self.wait_count = site, wait_count
   if is_poll or self.polling[site] then
-    self.held = self.held and newest
+    self.polled, self.poller = newest, running()
+    return newest
   end
-  return self.held or newest
+  return self.poller == running() and self.polled or self.held
 end
 
 return M
