@@ -303,6 +303,8 @@ local function send_create(self, path, full, data, options, acl, mode, ttl, dead
   if not code then
     if mode == MODES.ephemeral or mode == MODES.ephemeral_sequential then
       connection:note_created(real, once ~= by_caller)
+    elseif mode == MODES.plain and (data == nil or data == "" or data == null) then
+      connection:note_persistent(full)
     end
     if type(stat) == "number" then
       stat = created.stat({ "create", full, core_data(data), acl, mode }, session.id,
@@ -336,8 +338,6 @@ local function create(self, path, data, options, surplus)
   parents_acl(options) -- raises for an invalid ACL
   if options and options.parents_acl and not options.parents then
     wrong("parents_acl requires parents = true")
-  elseif mode == MODES.plain and (data == nil or data == "" or data == null) then
-    connection:note_persistent(full)
   end
   return send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once)
 end

@@ -100,15 +100,12 @@ end
 ---@param missing table<string, true>  gets the paths that did not exist
 ---@return true|nil, string|nil message, string|nil code
 function M.ensure(client, path, options, missing)
-  local full = full_path(client, path)
+  full_path(client, path)
   paths.check(path, "path")
   local call = client:limits(options, ENSURE)
   call.acl, call.container = options and options.acl, options and options.container
   if call.acl ~= nil then
     acls.encode(call.acl) -- raises even if the path exists
-  end
-  if not call.container then
-    client.connection:note_persistent(full)
   end
   call.repeatable = not call.fail_fast and by_caller
   return ensure(client, path, call, call.deadline, missing)

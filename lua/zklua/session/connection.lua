@@ -491,7 +491,7 @@ function Connection:note_deleted(path)
   end
 end
 
---- The program creates `path` as an empty persistent node, unless it exists. See contender/parents/container_data.lua.
+--- The program has created `path` as an empty persistent node. See contender/parents/container_data.lua.
 function Connection:note_persistent(path)
   if self.persistent_bytes > PERSISTENT_BYTES_MAX then
     self.persistent, self.persistent_bytes = {}, 0

@@ -6,7 +6,7 @@
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
 
-local PATHS_MAX = 1000 -- noted by a connection; then it forgets them all
+local PATHS_MAX = 1000 -- newly noted by a connection; then it forgets those under which it has no ephemeral node
 
 local REFUSAL = "BADARGUMENTS: cannot write data to %s, which %s as a container: the server deletes a container, with "
   .. "its data, once it has no children; store the data in another node, or use the recipe's option container = false"
@@ -61,7 +61,12 @@ end
 local function note(connection, path, entry)
   local noted = connection.containers
   if not noted or noted.count >= PATHS_MAX and noted.paths[path] == nil then
-    noted = setmetatable({ count = 0, paths = {} }, Containers)
+    local kept = {}
+    for node in pairs(noted and connection.ephemerals or {}) do
+      local parent = assert(paths.parent(node))
+      kept[parent] = noted and noted.paths[parent]
+    end
+    noted = setmetatable({ count = 0, paths = kept }, Containers)
     connection.containers = noted
   end
   noted.count = noted.count + (noted.paths[path] == nil and 1 or 0)
@@ -114,7 +119,7 @@ function container_data.kept(client, path)
 end
 
 --- Returns a message and a code if the holder of `node` must not write data to that node's parent. The parent counts
---- as a container if it had contenders before and has never had data, unless the program creates it first. This costs
+--- as a container if it had contenders before and has never had data, unless this client has created it. This costs
 --- one request for each path.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral

@@ -45,14 +45,27 @@ describe("data in a recipe's path", function()
     assert(creator:transaction():set("/l", ""):set("/l", zk.null):commit())
   end)
 
-  it("is accepted after other contenders if the program creates the node first", function()
+  it("is accepted after other contenders only if this client has created the node", function()
     for _, create in ipairs({ "create", "ensure" }) do
       local path, first, second = "/" .. create, us:client(), us:client()
       assert(first[create](first, path))
-      assert(first:lock(path):with(function() end))
+      assert(second:lock(path):with(function() end))
+      assert(first:lock(path):with(function(held) assert(held:set(path, "100")) end))
+
+      path = path .. "-container"
+      assert(first:rwlock(path):read():acquire())
       second[create](second, path)
-      assert(second:lock(path):with(function(held) assert(held:set(path, "100")) end))
+      assert.is_true(is_refused(assert(second:rwlock(path):read():acquire()):set(path, "100")))
     end
+  end)
+
+  it("is refused under a lock that is held while many other paths are locked #heavy", function()
+    local c = us:client()
+    local held = assert(c:lock("/accounts/ann"):acquire())
+    for i = 1, 1100 do
+      assert(c:lock("/rows/" .. i):with(function() end))
+    end
+    assert.is_true(is_refused(held:set("/accounts/ann", "100")))
   end)
 
   it("is accepted in a node that the program has created", function()
