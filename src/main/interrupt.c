@@ -39,7 +39,7 @@ static atomic_llong defer_limit_ms;
 static int defer_pipe[2] = { -1, -1 };
 static const char *spared_chunks = "";
 static size_t spared_size;
-static long long grace_ms = GRACE_MS;
+static long long block_limit_ms = GRACE_MS;
 /* Since the main thread last resumed a coroutine: how often that was found to block the loop, and
  * how many of its next instructions raise. Each such error leaves one more pcall. */
 static int strikes, errors_due;
@@ -236,7 +236,7 @@ bool zkl_interrupt_settle(void)
 void zkl_interrupt_begin(long long limit_ms)
 {
     /* Coroutines are watched when they are next resumed. */
-    grace_ms = limit_ms > 0 ? limit_ms : GRACE_MS;
+    block_limit_ms = limit_ms > 0 ? limit_ms : GRACE_MS;
     zkl_interrupt_turned();
     atomic_store(&armed, true);
 }
@@ -251,7 +251,7 @@ bool zkl_interrupt_now(lua_State *L, int count)
 
 void zkl_interrupt_turned(void)
 {
-    atomic_store(&raise_at_ms, now_ms() + grace_ms);
+    atomic_store(&raise_at_ms, now_ms() + block_limit_ms);
 }
 
 void zkl_interrupt_die(int signal)

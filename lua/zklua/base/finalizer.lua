@@ -3,8 +3,8 @@
 ---
 --- The function leaves a mark and does nothing else (what hangs on one is done by
 --- `Runtime:when_dropped`): the collector comes in the middle of anything, and LuaJIT may never
---- return from a `pairs` in a finalizer (luajit.lua tells why). Two have to do more at the end of the
---- Lua state, those of the driver and of runtime.lua; they call nothing that has a `pairs`.
+--- return from a `pairs` in a finalizer (luajit.lua tells why). The driver's has to do more at the end
+--- of the Lua state; it calls nothing that has a `pairs`.
 local compat = require "zklua.base.compat"
 
 return function(fn)

@@ -1,4 +1,4 @@
---- A live value: what a node holds, always the newest known. A persistent watch says that
+--- A live value: what a node holds; mirror/fields.lua has its fields. A persistent watch says that
 --- something changed, a read says what it is now; several changes in a row cost one read.
 local call_site = require("zklua.core").call_site
 local colon = require "zklua.base.colon"
