@@ -2756,7 +2756,8 @@ function Live:close() end
 ---
 --- A cache that is not loaded never reports a node as missing. `get`, `children`, `list`, `pairs` and `skipped` wait for
 --- the load, for at most the client's `timeout` or the limit in `options`. Then they return `nil, message, code`, as
---- `cache:ready` does. Where a call cannot wait, they fail at once with NOTCONNECTED. Once loaded, a cache never waits.
+--- `cache:ready` does; `pairs` raises the message. Where a call cannot wait, they fail at once with NOTCONNECTED. Once
+--- loaded, a cache never waits.
 ---
 --- #### How changes reach a cache
 ---
@@ -2877,9 +2878,7 @@ function Cache:children(path) end
 ---   print(path, node.data)
 --- end
 --- ```
----@return (fun(): string, zklua.CachedNode)|nil iterator  returns the path and the node, for a generic `for`
----@return string|nil message  error message, only before the initial load
----@return zklua.Code|nil code  error code
+---@return fun(): string, zklua.CachedNode iterator  returns the path and the node, for a generic `for`
 function Cache:pairs() end
 
 --- Lists all nodes, sorted by path. Do not modify the list: every caller gets the same table until the contents change.
@@ -3566,8 +3565,8 @@ function Held:with(options, fn) end
 --- * A write of data fails with BADARGUMENTS if the client's own recipes have created the container. Other clients, such
 ---   as `zklua set`, cannot tell a container from a persistent node.
 --- * Without `container = false`, a fenced write to the hold's own path also fails if that node had contenders before
----   and has never had data, since another client may have created it as a container. It succeeds if the client has
----   called `c:create` or `c:ensure` for that path before.
+---   and has never had data, since another client may have created it as a container. It succeeds if this client has
+---   created the node itself.
 --- * On a server without containers, the clients delete the empty nodes instead, except those of a countdown.
 ---
 --- #### Cleanup rate of containers

@@ -230,7 +230,7 @@ end
 
 -- The same for a read, which has the time limit of any call, and fails where it cannot wait.
 local function load_for_read(cache, handle)
-  if not cache.ended and not (cache.connection and cache.runtime.scheduler.waiting()) then
+  if not cache.ended and not (cache.connection and cache.runtime:can_wait()) then
     return nil, ("NOTCONNECTED: cache %s is not loaded yet, and this read cannot wait; call cache:ready first")
       :format(cache.path), "NOTCONNECTED"
   end
@@ -313,9 +313,9 @@ end
 
 --- for path, node in cache:pairs(): as it was when the loop began.
 function Cache:pairs()
-  local cache, message, code = contents(self, true)
+  local cache, message = contents(self, true)
   if not cache then
-    return nil, message, code
+    error(message, 2) -- a `for` loop would drop a returned error
   end
   local all, i = sorted_nodes(cache), 0
   return cache:iterable(function()

@@ -179,7 +179,9 @@ local function guard(first, path, handle, names, is_optional)
     rawset(handle, name, function(this, argument, surplus)
       if not first.is_over and this == handle then
         local ok, message, code = first:await(path)
-        if not ok and not is_optional then
+        if not ok and name == "pairs" then
+          error(message, 2)
+        elseif not ok and not is_optional then
           return nil, message, code
         end
       end

@@ -9,7 +9,7 @@ local READERS = {
   get = { 'cache:get("/closed")', "yes nil", FAILS },
   children = { 'cache:children("/")', "1 nil", FAILS },
   list = { "cache:list()", "2 nil", FAILS },
-  pairs = { "(function(next, _, code) return next and next(), nil, code end)(cache:pairs())", "/ nil", FAILS },
+  pairs = { "(cache:pairs()())", "/ nil", RAISES },
   changes = { "(function(all, _, code) return all and all:next().nodes, nil, code end)(cache:changes())", "2 nil",
     "0 nil", FAILS },
   skipped = { "cache:skipped()", "0 nil", FAILS },

@@ -128,7 +128,10 @@ describe("in a program that waits,", function()
       get = function(new) return new:get("/a") end,
       children = function(new) return new:children("/") end,
       list = function(new) return new:list() end,
-      pairs = function(new) return new:pairs() end,
+      pairs = function(new)
+        local ok, message = pcall(function() for _ in new:pairs() do end end)
+        return ok, message, message:match(": (%u+):")
+      end,
       skipped = function(new) return new:skipped() end,
     }
 

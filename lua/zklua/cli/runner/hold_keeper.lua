@@ -87,7 +87,7 @@ function Keeper:finish(sessions)
     session.core:set_in_command(false)
     check_in_for_a_while(self, session)
   end
-  local task = runtime.scheduler.waiting() and runtime:current()
+  local task = runtime:can_wait() and runtime:current()
   if task then
     runtime.scheduler.run_alone(self._catch_up.hold, self._catch_up, task)
   end
