@@ -104,9 +104,12 @@ function core.random_hex(count) end
 --- at a different number belongs to a parent process.
 ---@return integer
 function core.forks() end
---- Returns a hash of the current lines of up to four functions on the stack: the one at `level`, and its callers.
+--- Identifies the line that the function at `level` runs, and its callers.
 ---@param level integer  as for `debug.getinfo`
----@return integer
+---@return integer site  a hash of that line and those of four callers
+---@return integer line
+---@return integer callers  a hash of the callers' lines
+---@return integer outer  what `callers` would be one level up
 function core.call_site(level) end
 --- In every child forked from now on, replaces this socket by one that never becomes readable. The
 --- registration ends when the socket is closed.

@@ -128,20 +128,24 @@ static int core_forks(lua_State *L)
     return 1;
 }
 
-/* The lines of a few frames, so that the calls of a helper function are told apart. In Lua this
+/* Returns four numbers for the function at a stack level: a hash of its line and those of its callers,
+ * its line, a hash of its callers' lines, and what that hash would be for its caller. In Lua this
  * would cost a table for each frame. */
 static int core_call_site(lua_State *L)
 {
-    enum { FRAMES_MAX = 4 };
+    enum { FRAMES = 5, FACTOR = 65599 };
     int level = (int)luaL_checkinteger(L, 1);
-    uint32_t site = 0;
+    uint32_t lines[FRAMES] = { 0 };
     lua_Debug frame;
-    for (int i = 0; i < FRAMES_MAX && lua_getstack(L, level + i, &frame); i++) {
+    for (int i = 0; i < FRAMES && lua_getstack(L, level + i, &frame); i++) {
         lua_getinfo(L, "l", &frame);
-        site = site * UINT32_C(65599) + (uint32_t)frame.currentline;
+        lines[i] = (uint32_t)frame.currentline;
     }
-    lua_pushinteger(L, (lua_Integer)(site & INT32_MAX));
-    return 1;
+    uint32_t callers = (lines[1] * FACTOR + lines[2]) * FACTOR + lines[3];
+    uint32_t outer = (lines[2] * FACTOR + lines[3]) * FACTOR + lines[4];
+    uint32_t results[] = { (callers * FACTOR + lines[4]) * FACTOR + lines[0], lines[0], callers, outer };
+    for (int i = 0; i < 4; i++) lua_pushinteger(L, (lua_Integer)(results[i] & INT32_MAX));
+    return 4;
 }
 
 /* Lua's own function of this name is not there inside of nginx. */

@@ -197,13 +197,17 @@ local Cache = { age = mirrors.methods.age, close = mirrors.methods.close }
 
 local function read_revision(cache)
   cache.refresh()
-  return versions.read(cache.versions, cache.revision, call_site(3))
+  return versions.read(cache.versions, cache.revision, true, false, call_site(3))
 end
 
 --- The program reads the contents, from the function at `level` of the caller's stack.
 function M.note_read(cache, level)
   local own = cache.versions
-  versions.hold(own, cache.revision, own.site and call_site(level + 1))
+  if own.site then
+    versions.hold(own, cache.revision, call_site(level + 1))
+  else
+    versions.hold(own, cache.revision)
+  end
 end
 
 local SHOWN = { stale = true, error = true, revision = read_revision }

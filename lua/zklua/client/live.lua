@@ -74,9 +74,9 @@ local function compare(value, path, stat)
 end
 
 -- Returns data and stat for the program. No later wait is woken for this revision, and the fields show it too.
-local function hand_out(value, site)
+local function hand_out(value, ...)
   value.is_unseen = false
-  fields.show_newest(value, site)
+  fields.show_newest(value, ...)
   return value.data, value.stat
 end
 
@@ -86,7 +86,10 @@ local Live = { age = mirrors.methods.age, close = mirrors.methods.close }
 function Live:get()
   local value = self._state
   value.refresh()
-  return hand_out(value, value.versions.site and call_site(2))
+  if value.versions.site then
+    return hand_out(value, call_site(2))
+  end
+  return hand_out(value)
 end
 
 --- Waits until predicate(data, stat) is true; without one, for the next change. Data is false

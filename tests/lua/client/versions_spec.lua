@@ -109,6 +109,67 @@ describe("in a program that waits,", function()
     assert(tonumber(read) > 2)
   end)
 
+  -- Programs that parse the data again when the revision has changed. LF stands for a line end, or for none.
+  for name, code in pairs({
+    ["records it first"] = "if source.revision ~= at then LF at = source.revision LF parsed = read() LF end",
+    ["records it last"] = "if source.revision ~= at then LF parsed = read() LF at = source.revision LF end",
+  }) do
+    for layout, line_end in pairs({ ["on one line"] = "", ["on several lines"] = "\n" }) do
+      it(("a function that checks the revision and %s, %s, is right for each caller"):format(name, layout), function()
+        assert(cache:ready())
+        for source, read in pairs({ [live] = "live.data", [cache] = "cache:get('/a')" }) do
+          local current = assert(load(("local source, live, cache, at, parsed = ... return function() %s return parsed end")
+            :format((code:gsub("LF", line_end):gsub("read%(%)", read)))))(source, live, cache)
+          assert.equal(tostring(count), current())
+          change()
+          assert.equal(tostring(count), current())
+          assert(live.data and cache:get("/"))
+          change()
+          assert.equal(tostring(count), current())
+        end
+      end)
+    end
+  end
+
+  it("a function that checks the version and calls another to read the data is right for each caller", function()
+    local at, parsed
+    local function reload()
+      parsed = tonumber(live.data)
+    end
+    local function current()
+      if live.stat.version ~= at then
+        at = live.stat.version
+        reload()
+      end
+      return parsed
+    end
+    assert.equal(0, current())
+    change()
+    assert.equal(1, current())
+    change()
+    assert.equal(2, current())
+  end)
+
+  it("a revision that was read after the data is followed by the newest one after a wait", function()
+    assert(live.data and cache:get("/a"))
+    local seen = { live.revision, cache.revision }
+    change()
+    assert.same({ seen[1] + 1, seen[2] + 1 }, { live.revision, cache.revision })
+  end)
+
+  it("cache.revision is not newer than a change while later ones are unread", function()
+    assert(cache:ready())
+    local changes = cache:changes()
+    assert(changes:next())
+    local before = cache.revision
+    change()
+    change()
+    assert.equal("1", changes:next().data)
+    assert(cache.revision <= before + 1)
+    assert.equal("2", changes:next().data)
+    assert.equal(before + 2, cache.revision)
+  end)
+
   it("a conditional write with live.stat loses no update", function()
     local new = live.data .. ",mine"
     change()
@@ -215,6 +276,15 @@ describe("in a loop that never waits,", function()
 
   it("the reads of a round show one revision", function()
     check_all(",\n", function(_, a, b) return a == b end)
+  end)
+
+  it("a line that reads the version and then the data gets one revision after its first rounds", function()
+    for at = 2, 9 do
+      local rounds = run("d", "sd", ", ", at)
+      for i = 4, #rounds do
+        assert.equal(rounds[i][2], rounds[i][1])
+      end
+    end
   end)
 
   it("a version is not newer than the data before it, if one line makes all reads", function()

@@ -29,11 +29,11 @@ end
 
 --- The program gets the newest data from a method. That begins a round too.
 ---@param value table
----@param site integer|false|nil  as for versions.hold
-function M.show_newest(value, site)
+---@param ... integer  as for versions.hold
+function M.show_newest(value, ...)
   local number = value.read_count + 1
   value.read_count, value.data_read, value.round_from, value.view = number, number, number, false
-  versions.hold(value.versions, value.newest, site)
+  versions.hold(value.versions, value.newest, ...)
 end
 
 --- Returns a field. The handle's `__index` calls it, and not as a tail call.
@@ -42,7 +42,8 @@ end
 ---@return any
 function M.read(value, field)
   value.refresh()
-  local site, reads, number = call_site(PROGRAM), value.last_reads[field], value.read_count + 1
+  local site, line, callers, outer = call_site(PROGRAM)
+  local reads, number = value.last_reads[field], value.read_count + 1
   local last, is_repeat = reads[site] or 0, nil
   if site ~= value.site then
     is_repeat = last >= value.round_from
@@ -63,7 +64,7 @@ function M.read(value, field)
 
   if field == "data" then
     value.is_unseen, value.data_read = value.is_unseen and view.revision ~= value.revision, number
-    versions.hold(own, view, site)
+    versions.hold(own, view, site, line, callers, outer)
     return view.data
   elseif field == "exists" then
     if own.held and own.held.exists ~= view.exists then -- `stat` must agree with this answer
@@ -76,7 +77,7 @@ function M.read(value, field)
   end
   local leads_round = last >= value.previous_from and value.data_read < value.round_from
   local leads_pass = value.data_passes > 1 and value.data_read < value.pass_from -- one could be `stat`, `data`, `stat`
-  local held = versions.read(own, view, site, leads_round or leads_pass)
+  local held = versions.read(own, view, field == "revision", leads_round or leads_pass, site, line, callers)
   value.is_version_old = held.revision < view.revision
   if field == "revision" then
     return held.revision

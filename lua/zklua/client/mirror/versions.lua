@@ -1,30 +1,37 @@
 --- Keeps a version (`live.stat`, `live.revision`, `cache.revision`) from being newer than the data that the program
 --- last read. Otherwise a conditional write could lose an update, and a loop could record old data as up to date.
 ---
---- The exception is a line that *polls* the version, which must see changes. A line is known by its call site, so each
---- caller of a helper function counts separately. It polls:
+--- The exception is a line that *polls* the version, which must see changes. It polls:
 ---
 --- * if it first ran before the program had read any data;
 --- * once it has run twice in a row with a wait in between, or POLLS times, with no read of the data in between.
 ---
---- It stops polling if it goes on to read the data too, because its reads cannot be told apart. Until the next read of
---- data, the task that has polled gets that version on its other lines too.
+--- A revision is of no use to a write, so a task's second read of it polls if a wait, and no read of data, lies
+--- between. Until the next read of data, the task that has polled gets that version on its other lines too.
+---
+--- Each caller of a function counts separately, until that function polls and then reads the data itself. If one line
+--- does both, its next version may be the one that it records. So it pauses until it has read that one and waited.
 
 local running = coroutine.running
 
 local POLLS = 4 -- one line may read the version up to three times, as in `live.stat and live.stat.version`
+local PAUSED = -1
 
 ---@class zklua.Versions
 ---@field held any  the version of the last read of data; false before any data is read
 ---@field polled any  the version of a later poll, or false
 ---@field poller thread|nil  that has polled
----@field site integer|false  of the last read, if that was of the version
+---@field site integer|false  of the last read, if that was of the version. A line without its callers is negative
 ---@field runtime zklua.Runtime
----@field polling table<integer, boolean>  by call site
----@field counts table<integer, integer>  by call site, the reads of the version since the last one of data
----@field counted table<integer, integer>  by call site, the `epoch` of that count
+---@field polling table<integer, boolean|integer>  by site; in a pause PAUSED, and then the `wait_count` of its read
+---@field counts table<integer, integer>  by site, the reads of the version since the last one of data
+---@field counted table<integer, integer>  by site, the `epoch` of that count
 ---@field epoch integer  increases when data is read after the version
 ---@field wait_count integer  of the runtime, at the last read of the version
+---@field reader thread|nil  that has made it
+---@field callers integer|nil  of the function that has made it
+---@field poll_line integer|false|nil  the line of its first read since a wait, if that polled
+---@field is_recorded boolean|nil  its last line has read the revision twice
 
 local M = {}
 
@@ -35,40 +42,61 @@ function M.new(runtime)
     epoch = 0, wait_count = 0 }
 end
 
---- The program reads data.
+--- The program reads data. The last four arguments are from core.call_site, and matter only if `self.site` is set.
 ---@param self zklua.Versions
 ---@param version any  of that data
----@param site integer|false|nil  of this read; it is used only if `self.site` is set
-function M.hold(self, version, site)
+---@param site integer|nil
+---@param line integer|nil
+---@param callers integer|nil
+---@param outer integer|nil
+function M.hold(self, version, site, line, callers, outer)
   self.held = version
   if self.site then
-    if site and site == self.site then
-      self.polling[site] = false
+    local polling = self.polling
+    if self.poll_line and (self.callers == callers or self.callers == outer) then
+      polling[-self.poll_line] = true
+    end
+    if line and (site == self.site or -line == self.site) and not self.is_recorded then
+      site = polling[-line] and -line or self.site
+      polling[site] = polling[site] and PAUSED
     end
     self.site, self.polled, self.epoch = false, false, self.epoch + 1
   end
 end
 
---- The program reads the version. Returns the one to show.
+--- The program reads the version. Returns the one to show. The last three arguments are from core.call_site.
 ---@generic T
 ---@param self zklua.Versions
 ---@param newest T
+---@param is_revision boolean
+---@param is_poll boolean  the caller knows that this read polls
 ---@param site integer
----@param is_poll boolean|nil  the caller knows that this read polls
+---@param line integer
+---@param callers integer
 ---@return T
-function M.read(self, newest, site, is_poll)
-  local wait_count = self.runtime.wait_count
-  if not self.polling[site] then
+function M.read(self, newest, is_revision, is_poll, site, line, callers)
+  local polling, wait_count, last_site = self.polling, self.runtime.wait_count, self.site
+  local has_waited, reader = wait_count ~= self.wait_count, running()
+  site = polling[-line] and -line or site
+  local state = polling[site]
+  if state ~= true then
     local count = self.counted[site] == self.epoch and self.counts[site] + 1 or 1
     self.counts[site], self.counted[site] = count, self.epoch
-    self.polling[site] = not self.held or count >= POLLS or site == self.site and wait_count ~= self.wait_count
+    state = not self.held or count >= POLLS or site == last_site and has_waited
+      or state == PAUSED and wait_count or state and (state ~= wait_count or state)
+    polling[site] = state
   end
-  self.site, self.wait_count = site, wait_count
-  if is_poll or self.polling[site] then
-    self.polled, self.poller = newest, running()
+  is_poll = is_poll or state == true or is_revision and has_waited and last_site ~= false and reader == self.reader
+  if has_waited or not last_site or callers ~= self.callers then
+    self.callers, self.poll_line = callers, is_poll and line
+  end
+  self.is_recorded = is_revision and site == last_site and not has_waited
+  self.site, self.wait_count, self.reader = site, wait_count, reader
+  if is_poll then
+    self.polled, self.poller = newest, reader
     return newest
   end
-  return self.poller == running() and self.polled or self.held
+  return self.poller == reader and self.polled or self.held
 end
 
 return M
