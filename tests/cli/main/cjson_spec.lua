@@ -45,15 +45,15 @@ describe("the executable's cjson", function()
       same(9007199254740993, value[2])
       same('"1234567890123456789', value[3])
       same(text, cjson.encode(value))
+      same(2.0 ^ 64, cjson.decode('{"limit":18446744073709551615}').limit)
       same(100000000000001, cjson.decode("100000000000001"))
       same(1234567890123456.5, cjson.decode("[1234567890123456.5]")[1])
       same(0.1234567890123456789, cjson.decode("[0.1234567890123456789,1e15]")[1])
       same("[0.3,0.33333333333333]", cjson.encode({ 0.1 + 0.2, 1 / 3 }))]=])
   end)
 
-  it("fails for an integer beyond 64 bits, and for what lua-cjson rejects", function()
+  it("fails for what lua-cjson rejects", function()
     run([=[
-      fails("cannot decode 9223372036854775808 exactly", cjson.decode, '{"id":9223372036854775808}')
       fails("Expected", cjson.decode, "[1099511627776123")
       fails("bad argument #1 to 'decode' %(string expected", cjson.decode, nil)
       local circle = { 1099511627776123 }

@@ -101,20 +101,14 @@ local function decode(cjson, text, mark)
   if not (ok and has_long({ value }, LONG)) then
     return ok, value
   end
-  local too_long
   local function quote(word)
     local number = word:find("^[+-]?%d+$") and tonumber(word)
-    too_long = too_long or number and not tostring(number):find("^%-?%d+$") and word
     return is_long(number, LONG) and ('"%s%s"'):format(mark, word) or nil
   end
   -- Without escaped quotes, every quote begins or ends a string.
   text = tostring(text):gsub('\\[\\"]', ESCAPES):gsub('([^"]*)("?[^"]*"?)', function(between, quoted)
     return between:gsub("[%w.+-]+", quote) .. quoted
   end)
-  if too_long then
-    return false, ("cannot decode %.40s exactly: it does not fit a 64-bit integer; store it as a string")
-      :format(too_long)
-  end
   return true, without_marks(cjson.decode(text), mark)
 end
 
