@@ -7,6 +7,7 @@ local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 
 local ONLY_FALSE = "the function returned false"
+local ONCE_ANSWER = "^/.* " .. reasons.RAN
 local WRITES = { create = true, set = true, delete = true, check = true }
 local RECORD = getmetatable(readable.record({}))
 
@@ -17,7 +18,7 @@ local callback_results = {}
 ---@param code any
 ---@return boolean
 local function is_answer(message, code)
-  return code == "NONODE" or code == "LOST" or type(message) == "string" and message:find(reasons.RAN, 1, true) ~= nil
+  return code == "NONODE" or code == "LOST" or type(message) == "string" and message:find(ONCE_ANSWER) ~= nil
 end
 
 --- Whether `value` is a result of `zk.run`.
@@ -54,7 +55,7 @@ function callback_results.failure(first, ...)
   elseif first == nil then
     return message == false and ONLY_FALSE or message, code
   elseif not is_answer(message, code) then
-    return message or ONLY_FALSE, code
+    return message or select("#", ...) > 0 and ONLY_FALSE .. ", nil" or ONLY_FALSE, code -- the second is from xpcall
   end
   return nil
 end

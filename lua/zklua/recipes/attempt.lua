@@ -30,5 +30,6 @@ return function(held, fn, seconds, lease)
     return results, tostring(first), task.trace_of == first and task.trace or nil
   end
   local failure, code = callback_results.failure(unpack(results, 2, results.n))
-  return failure and first ~= nil and pack(true, nil, failure, code) or results, failure and tostring(failure)
+  local is_plain = not failure or first == nil and rawequal(failure, results[3])
+  return is_plain and results or pack(true, nil, failure, code), failure and tostring(failure)
 end

@@ -92,6 +92,8 @@ end
 local FAILURES = {
   { "nil and a message", down, "down" },
   { "pcall of an error", function() return pcall(error, "down") end, "down" },
+  { "xpcall with a handler that returns nothing", function() return xpcall(error, function() end) end, "false, nil" },
+  { "an error in the words of once", function() return pcall(error, "7 was already run by root") end, "7 was" },
   { "pcall of a failed request", function(c) return pcall(function() assert(c:get("/missing")) end) end, "NONODE" },
   { "a failed request", function(c) return c:get("/missing") end, "NONODE" },
   { "a busy lock", function(c, zk)
@@ -196,6 +198,7 @@ describe("a returned failure", function()
     run(function(c, zk)
       local failure = {}
       assert.equal(failure, select(2, c:once("/a", function() return pcall(error, failure) end)))
+      assert.same({ nil, "a command exited with status 3" }, { c:once("/c", function() return nil, "exit", 3 end) })
       assert.equal("NONODE", select(3, c:once("/b", function() return zk.timeout(30, c.get, c, "/missing") end)))
     end)
   end)
@@ -238,6 +241,8 @@ describe("the result of a task", function()
       ["1"] = function() return 1, {} end,
       ["2"] = function() return pcall(tostring, 2) end,
       ["3"] = function(zk) return zk.timeout(30, zk.run, { "echo", "3" }) end,
+      exit = function() return true, "exit" end,
+      ["9007199254740992"] = function() return 2 ^ 53 end,
       [""] = function() return true, "exit", 0 end,
     }) do
       run(function(c, zk)
