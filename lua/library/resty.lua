@@ -135,9 +135,8 @@ function zk.client() end
 --- #### Reads before the first load
 ---
 --- During a worker's first second, reads wait for the subtree's first load, in phases that can wait. If it has not been
---- loaded by then, one warning is logged. Until the load, `get`, `children`, `list`, `pairs` and `skipped` return
---- `nil, message, "NOTCONNECTED"`, and the field `error` has the message. In a `for` loop, write
---- `assert(cache:pairs())`.
+--- loaded by then, one warning is logged. Until the load, `get`, `children`, `list` and `skipped` return
+--- `nil, message, "NOTCONNECTED"`, `pairs` raises the message, and the field `error` has it.
 ---
 --- `cache:ready` waits for the load. In a phase that cannot wait, it returns immediately, and fails with NOTCONNECTED
 --- if the subtree is not loaded.

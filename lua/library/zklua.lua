@@ -216,12 +216,13 @@ local zk = {}
 --- it on. The `false` with which `c:once`, `c:exists` or `held:sleep` answers is a success.
 ---
 --- The rule applies to `queue:each`, `tasks:work`, `once:run` and `zk.test`. In `journal:each`, `partition:each` and
---- `c:update`, a returned failure is raised as an error, unless it is a `false` without a message.
+--- `c:update`, a returned failure is raised as an error, unless it is a lone `false`.
 ---
 --- ### Passing on an answer
 ---
 --- Return all results of `c:once`, `c:exists` or `held:sleep`, or none. `return (c:once(path, fn))` keeps only the
---- `false`, and so fails the job.
+--- `false`, and so fails the job. Return all results of a call that can fail, too, or use `assert`: a lone `nil` is a
+--- success.
 ---
 --- ### os.execute on LuaJIT
 ---
@@ -2648,16 +2649,20 @@ function Stream:close() end
 ---
 --- #### Data and version
 ---
---- A version is never newer than the data that the program last read. That holds for `live.stat`, `live.revision` and
---- `cache.revision`, also across waits. So a write with `live.stat.version` fails if `live.data` was out of date.
+--- A version (`live.stat`, `live.revision` or `cache.revision`) is never newer than the data that the program last
+--- read, also across waits, unless the program polls it. So a write with `live.stat.version` fails if `live.data` was
+--- out of date. To ask once whether anything has changed, read the data first, with `live:get()` or
+--- `cache:get("/")`.
 ---
---- A line that polls the version is the exception: it gets the newest one, and so do its task's next reads. Each caller
---- of a helper function counts as a line of its own. A line polls in these cases:
+--- A line that polls gets the newest version, and so do its task's next reads. A line polls in these cases:
 ---
 --- * It first ran before the program had read any data.
---- * It reads the version twice with a wait in between, or four times, without a read of the data. If it goes on to read
----   the data itself, it has to do so again.
+--- * It reads the version twice with a wait in between, or four times, without a read of the data. For `revision`, the
+---   first of the two reads may be on another line.
 --- * It reads a live value's version before the data, in each round of a loop.
+---
+--- A loop that retries a write must therefore read the data again, as `c:update` does. Each caller of a function that
+--- only returns the version counts as a line of its own.
 ---
 --- `live.stat` is nil once the node is deleted, and agrees with a preceding read of `live.exists`. All tasks, and all
 --- requests of an nginx worker, count as one program: if they share a live value, use `live:get`.
@@ -2672,7 +2677,7 @@ function Client:live(path, options) end
 ---@class zklua.Live
 ---@field exists boolean  whether the node exists
 ---@field data string|nil  the node's data; `default` or nil if the node does not exist
---- the node's stat as of the last read, which is shared and read-only; nil if the node does not exist
+--- the node's stat, shared and read-only; nil if the node does not exist. See "Data and version" under `c:live`.
 ---@field stat zklua.Stat|nil
 ---@field revision number  increases each time the client reads the node and finds a change
 ---@field stale boolean  true while the value may be out of date. See "Stale data" under `c:cache`.

@@ -241,7 +241,7 @@ function M.attach(scheduler)
       local loop_runs = scheduler.event()
       scheduler.background(loop_runs.set, loop_runs)
       if not loop_runs:wait(scheduler.now() + LOOP_PATIENCE) or scheduler._avoids_loop then
-        return nil, "the event loop is not running (call zk.pause or uv.run)", "TIMEOUT"
+        return nil, "the event loop is not running (call zk.pause)", "TIMEOUT"
       end
     end
     local done = scheduler.event()
