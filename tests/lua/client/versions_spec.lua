@@ -118,8 +118,8 @@ describe("in a program that waits,", function()
       it(("a function that checks the revision and %s, %s, is right for each caller"):format(name, layout), function()
         assert(cache:ready())
         for source, read in pairs({ [live] = "live.data", [cache] = "cache:get('/a')" }) do
-          local current = assert(load(("local source, live, cache, at, parsed = ... return function() %s return parsed end")
-            :format((code:gsub("LF", line_end):gsub("read%(%)", read)))))(source, live, cache)
+          local current = assert(load("local source, live, cache, at, parsed = ... return function() "
+            .. code:gsub("LF", line_end):gsub("read%(%)", read) .. " return parsed end"))(source, live, cache)
           assert.equal(tostring(count), current())
           change()
           assert.equal(tostring(count), current())

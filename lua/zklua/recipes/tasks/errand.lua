@@ -153,7 +153,7 @@ end
 ---@param ... any
 ---@return string|nil result, string|nil why
 local function result_of(first, ...)
-  if first == true and not (... == "exit" and select(2, ...) == 0) then -- of pcall, zk.timeout or lock:with, but not of os.execute
+  if first == true and not (... == "exit" and select(2, ...) == 0) then -- of pcall or the like, not of os.execute
     return result_of(...)
   elseif type(first) == "number" and math.abs(first) >= 1e14 and math.abs(first) < 2 ^ 63 and first % 1 == 0 then
     return ("%d"):format(first) -- tostring keeps only 14 digits of a float
