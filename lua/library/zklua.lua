@@ -3316,8 +3316,7 @@ function Held:sleep(seconds) end
 ---   and created again within that round trip, the client can mistake another holder's node for its own.
 --- * A static election has similar limits; see "Static mode" under `c:election`.
 ---
---- Writing data to a recipe's own path fails with BADARGUMENTS unless the node is persistent. See "Recipe paths are
---- containers" under `c:lock`.
+--- Writing data to a recipe's own path can fail with BADARGUMENTS. See "Recipe paths are containers" under `c:lock`.
 ---@param path string  path of the node
 ---@param data string|zklua.Null  the new data
 ---@param options zklua.SetOptions|nil  as for `c:set`
@@ -3569,9 +3568,9 @@ function Held:with(options, fn) end
 --- * A node that exists keeps its type, so all clients of a path need the same setting.
 --- * A write of data fails with BADARGUMENTS if the client's own recipes have created the container. Other clients, such
 ---   as `zklua set`, cannot tell a container from a persistent node.
---- * Without `container = false`, a fenced write to the hold's own path also fails if that node had contenders before
----   and has never had data, since another client may have created it as a container. It succeeds if this client has
----   created the node itself.
+--- * Without `container = false`, a write to a path that the client has locked also fails if that node had contenders
+---   before and has never had data, since another client may have created it as a container. It succeeds if this client
+---   has created the node itself.
 --- * On a server without containers, the clients delete the empty nodes instead, except those of a countdown.
 ---
 --- #### Cleanup rate of containers

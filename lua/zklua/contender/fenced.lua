@@ -1,7 +1,6 @@
 --- The fenced writes of a hold: one transaction checks the holder's node and writes. held.lua adds these methods.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local containers = require "zklua.contender.parents.container_data"
 local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
@@ -21,16 +20,6 @@ for _, name in ipairs({ "create", "set", "delete", "check", "without_stats" }) d
   end
 end
 
--- Returns the number of the program's first operation that writes data to `path`.
-local function sets(inner, path)
-  for i = inner.guards + 1, #inner.operations do
-    local operation = inner.operations[i]
-    if inner.paths[i] == path and operation[1] == "set" and (operation[3] or "") ~= "" then
-      return i - inner.guards
-    end
-  end
-end
-
 -- The server checks a guard by name and version only. So a node whose name can be reused is read first, and the
 -- transaction then requires the version that was read. Returns message and code if the read fails.
 local function pin(held, inner, limits)
@@ -47,23 +36,15 @@ local function pin(held, inner, limits)
   end
 end
 
--- Does the reads that a few transactions need first. Returns the options for the commit, or its failure.
+-- Pins the nodes whose names can be reused. Returns the options for the commit, or nil, message, code.
 local function prepare(self, options)
   for _, held in ipairs(self._held:_singles()) do
-    local node = held._node
-    local sets_parent = node.name and sets(self._inner, node.parent)
-    if (node.reusable or sets_parent) and not held._over and node.session.alive then
+    if held._node.reusable and not held._over and held._node.session.alive then
       local deadline, fail_fast, once = held._client.connection:limits(options, COMMIT)
-      local limits, message, code = { deadline = deadline, fail_fast = fail_fast }, nil, nil
       options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
-      if sets_parent then
-        message, code = containers.check_parent(held._client, node, limits)
-      end
-      if node.reusable and not code then
-        message, code = pin(held, self._inner, limits)
-      end
+      local message, code = pin(held, self._inner, { deadline = deadline, fail_fast = fail_fast })
       if code and not held._over then
-        return nil, message, code, code == "BADARGUMENTS" and sets_parent or nil
+        return nil, message, code
       end
     end
   end
@@ -73,9 +54,9 @@ end
 function Guarded:commit(given)
   local held, guards = self._held, self._held:_guarding()
   held:_check_request()
-  local options, failure, why, refused = prepare(self, given)
+  local options, failure, why = prepare(self, given)
   if why then
-    return nil, failure, why, refused
+    return nil, failure, why
   end
   if not held._node.session.alive then
     held:_lose_because("the session has ended") -- nothing of ours may be written on a later session

@@ -8,6 +8,7 @@
 ---
 --- A lapse of the lease (held/lease.lua) sets `lost` earlier, but leaves the node and `_over` as they are.
 local colon = require "zklua.base.colon"
+local containers = require "zklua.contender.parents.container_data"
 local core = require "zklua.core"
 local flags = require "zklua.task.flag"
 local check = require "zklua.base.check"
@@ -198,6 +199,9 @@ function Held.new(client, node, of, options)
   end, true)
   if node.untie then
     node.held = held
+  end
+  if node.name and not node.reusable then
+    containers.suspect_parent(client, node)
   end
   if not node.session.alive or node.is_orphan then
     held:_lose_because(node.is_orphan and reasons.ORPHANED or SESSION_ENDED)

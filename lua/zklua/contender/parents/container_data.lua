@@ -2,7 +2,7 @@
 ---
 --- A stat does not show that a node is a container. So a connection notes the paths that its recipes have created,
 --- with the range of zxids in which they did, and the client passes each write to `check` before it sends it. A
---- container of another process can only be suspected: see `check_parent`.
+--- container of another process can only be suspected: see `suspect_parent`.
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
 
@@ -13,25 +13,13 @@ local REFUSAL = "BADARGUMENTS: cannot write data to %s, which %s as a container:
 
 local container_data = {}
 
+---@alias zklua.NotedContainer { after: number, upto: number, is_suspect: boolean|nil }
+
 ---@class zklua.Containers
 ---@field count integer
----@field paths table<string, { after: number, upto: number }|false>  within the chroot; false: data is safe there
+---@field paths table<string, zklua.NotedContainer|false>  within the chroot; false: data is safe there
 local Containers = {}
 Containers.__index = Containers
-
--- Returns the node's stat, or false if it is missing or the client may only write it.
----@param client zklua.Client
----@param path string
----@param deadline number|nil
----@param fail_fast boolean|nil
----@return zklua.Stat|false|nil stat, string|nil message, string|nil code
-local function read_stat(client, path, deadline, fail_fast)
-  local stat, message, code = client:exists(path, { deadline = deadline, fail_fast = fail_fast })
-  if code == "NONODE" or code == "NOAUTH" then
-    return false
-  end
-  return stat, message, code
-end
 
 --- Returns a message and a code if `data` must not be written to `path`. This costs a request if the path is noted.
 ---@param client zklua.Client
@@ -46,13 +34,20 @@ function Containers:check(client, path, data, deadline, fail_fast)
   if not entry or type(data) ~= "string" or data == "" then
     return nil
   end
-  local stat, message, code = read_stat(client, path, deadline, fail_fast)
-  if stat and stat.czxid > entry.after and stat.czxid <= entry.upto then
+  local stat, message, code = client:exists(path, { deadline = deadline, fail_fast = fail_fast })
+  if code == "NONODE" or code == "NOAUTH" then -- the client may be allowed only to write it
+    return nil
+  elseif not stat then
+    return message, code
+  elseif stat.czxid > entry.after and stat.czxid <= entry.upto then
     return REFUSAL:format(full, "a recipe has created"), "BADARGUMENTS"
-  elseif stat and self.paths[full] == entry then
+  elseif entry.is_suspect and stat.version == 0 and stat.data_length == 0
+    and not client.connection.persistent[full] then
+    return REFUSAL:format(full, "another client's recipe may have created"), "BADARGUMENTS"
+  elseif self.paths[full] == entry then
     self.paths[full] = false
   end
-  return message, code
+  return nil
 end
 
 ---@param connection zklua.Connection
@@ -118,27 +113,18 @@ function container_data.kept(client, path)
   end
 end
 
---- Returns a message and a code if the holder of `node` must not write data to that node's parent. The parent counts
---- as a container if it had contenders before and has never had data, unless this client has created it. This costs
---- one request for each path.
+--- Notes the parent of a holder's node if it had contenders before. It then counts as a container while it has never
+--- had data, unless this client has created it as a persistent node.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param limits { deadline: number, fail_fast: boolean|nil }
----@return string|nil message, string|nil code
-function container_data.check_parent(client, node, limits)
+function container_data.suspect_parent(client, node)
   local connection, path = client.connection, client:resolve(node.parent)
-  local _, sequence = core.split_sequence(node.name)
-  if entry_of(connection, path) ~= nil or connection.persistent[path] or (sequence or 0) == 0
-    or not creates_containers(client) then
-    return nil
+  local entry = entry_of(connection, path)
+  if entry and entry.is_suspect then
+    entry.is_suspect = not client.keeps_parents
+  elseif entry ~= false and (select(2, core.split_sequence(node.name)) or 0) > 0 and creates_containers(client) then
+    note(connection, path, { after = entry and entry.after or 0, upto = entry and entry.upto or 0, is_suspect = true })
   end
-  local stat, message, code = read_stat(client, node.parent, limits.deadline, limits.fail_fast)
-  if stat and stat.version == 0 and stat.data_length == 0 then
-    return REFUSAL:format(path, "another client's recipe may have created"), "BADARGUMENTS"
-  elseif stat then
-    note(connection, path, false)
-  end
-  return message, code
 end
 
 return container_data

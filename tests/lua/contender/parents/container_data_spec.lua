@@ -31,6 +31,13 @@ describe("data in a recipe's path", function()
       assert(write(c, held, "/app"))
       assert.is_true(held:valid())
     end)
+
+    it("is refused in another client's container, through " .. name, function()
+      local c = us:client()
+      assert(c:lock("/l"):with(function() end) and c:delete("/l", { missing_ok = true }))
+      assert(us:client():rwlock("/l"):read():acquire())
+      assert.is_true(is_refused(write(c, assert(c:rwlock("/l"):read():acquire()), "/l")))
+    end)
   end
 
   it("fails its whole transaction, whoever has created the container", function()
