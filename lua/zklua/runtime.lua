@@ -5,6 +5,7 @@ local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
 local finalizer = require "zklua.base.finalizer"
+local handlers = require "zklua.base.handlers"
 local in_finalizer = require "zklua.base.in_finalizer"
 local in_order = require "zklua.base.in_order"
 local library_source = require "zklua.base.library_source"
@@ -73,6 +74,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait, except during a refresh; see client/mirror/fields.lua
     connections = {}, -- those that are open -> number
+    unstarted = handlers.new(), -- see session/messages.lua
     unconnected_clients = {}, -- see session/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`

@@ -38,6 +38,7 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field on_error fun(message: any, trace: string, task: zklua.Task|nil, is_handled: boolean|nil)|nil
 ---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
+---@field unstarted table  a function for each message whose task has not started; see base/handlers.lua
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
@@ -114,10 +115,11 @@ end
 -- Starts a function of the program as a task, so that it may wait.
 ---@param runtime zklua.Runtime
 ---@param write fun()|nil  called if the function waits or fails
+---@param is_immediate boolean  it runs before this returns, where the scheduler can do that
 ---@param fn function
 ---@param ... any
 ---@return zklua.Task
-local function start(runtime, write, fn, ...)
+local function start(runtime, write, is_immediate, fn, ...)
   local task = runtime:spawn(fn, ...)
   task.handles_message = true
   if not write then
@@ -131,11 +133,15 @@ local function start(runtime, write, fn, ...)
       write()
     end
   end)
-  if runtime.scheduler.run_last and runtime.scheduler.waiting() == "pump" then
-    runtime.scheduler.run_last() -- the main thread may end without running the event loop again
+  if runtime.scheduler.run_last and (is_immediate or runtime.scheduler.waiting() == "pump") then
+    runtime.scheduler.run_last() -- the program may end without running the event loop again
     write_if_waiting()
   else
-    runtime:spawn(write_if_waiting) -- tasks start in order
+    local remove = runtime.unstarted:add(write_if_waiting)
+    runtime:spawn(function() -- tasks start in order
+      remove()
+      write_if_waiting()
+    end)
   end
   return task
 end
@@ -165,7 +171,7 @@ end
 function messages.log(runtime, level, message, options)
   if not options then
     for _, fn in ipairs(write_and_find_loggers(runtime, level, message)) do
-      start(runtime, nil, function()
+      start(runtime, nil, false, function()
         local ok, failure = pcall(fn, level, message)
         if not ok then -- only logged, so that no exit status changes
           messages.write(runtime, "error", "error in log: " .. tostring(failure))
@@ -175,7 +181,9 @@ function messages.log(runtime, level, message, options)
   elseif not options.log then
     messages.write(runtime, level, message)
   elseif options.log ~= log.discard then
-    start(runtime, fallback(runtime, level, message), options.log, level, message)
+    local task = runtime.tasks[running()]
+    local is_programs = task ~= nil and not (task.background or task.handles_message) and runtime:can_wait()
+    start(runtime, fallback(runtime, level, message), is_programs, options.log, level, message)
   end
 end
 
@@ -221,7 +229,7 @@ local function start_error_handlers(runtime, clients, write, message, trace)
   local started, seen = {}, {}
   local function add(fn, wrapper)
     if not seen[fn] then
-      local task = start(runtime, write, wrapper or fn, tostring(message), trace)
+      local task = start(runtime, write, false, wrapper or fn, tostring(message), trace)
       started[#started + 1], seen[fn], task.name = task, true, "error handler"
     end
   end

@@ -134,6 +134,14 @@ describe("a message", function()
     end)
   end)
 
+  it("of a client reaches log before the task that caused it continues", function()
+    local c = connect({ log = log("a") })
+    assert.same({ true, "a warning late" }, { zk.spawn(function()
+      c.connection:log("warning", "late")
+      return heard[1]
+    end):wait() })
+  end)
+
   it("of a client reaches no other client", function()
     connect({ on_error = on_error("other"), log = log("other") })
     local c = connect()

@@ -279,6 +279,9 @@ function Run:replace_exit()
       self:insist()
       self:close()
     end
+    for write in runtime.unstarted:each() do -- messages whose `log` or `on_error` will not run
+      write()
+    end
     if close and mode == "park" then
       scheduler.finish(function()
         exit(self.exit_status, true)
