@@ -474,11 +474,10 @@ function client:check_in() end
 --- Tells that thread that no call blocks now. Returns what has happened since the last time, if anything.
 ---@return "blocked"|"tried"|"taken"|nil absence  see `enum zkl_absence`
 function client:progress() end
---- Tells a thread without `max_block` whether the program waits for a shell command.
----@param is_in_command boolean
-function client:set_in_command(is_in_command) end
---- Returns whether a single call has outlasted `max_block` since the last time; true without a thread. With a thread
---- for shell commands, it returns whether the program is outside of one.
+--- Tells a thread without `max_block` whether it has to keep the session during shell commands.
+---@param has_hold boolean
+function client:set_has_hold(has_hold) end
+--- Returns whether a single call has outlasted `max_block` since the last time; true without a thread.
 ---@return boolean
 function client:overran() end
 --- Tells that thread, if there is one, whether session/renewal.lua renews the lease.

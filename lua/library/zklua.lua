@@ -848,8 +848,8 @@ function zk.connect(servers, options) end
 ---
 --- If you run the event loop yourself, unfinished tasks keep the loop running.
 ---
---- In the executable, `os.exit` cancels no task. The others run until the sessions are closed, and one that computes
---- for 2 s is interrupted. The first call sets the exit status.
+--- In the executable, `os.exit` cancels no task. The others run until the sessions are closed, and one that does not
+--- wait for 2 s is interrupted, as soon as any blocking call has returned. The first call sets the exit status.
 ---
 --- #### Errors in tasks
 ---
@@ -1260,9 +1260,15 @@ function Channel:close() end
 --- * The command runs as in plain Lua, and no other *task* runs before the call returns.
 --- * If a hold is lost, the command is not stopped, and its results do not change. The function gets LOST at its next
 ---   wait. Use `zk.run` for a command that must stop.
---- * Without `max_block`, the thread takes over when a third of the session timeout is left of the *lease*. The call
----   then waits for the reconnection, for at most a third of the session timeout. Where it cannot wait, caches are not
----   updated until the program waits.
+--- * Without `max_block`, the client sends its pending requests before the command, and reads its input afterwards. So
+---   `held:valid()` shows that the hold's node was deleted, and caches can change. Each step may wait up to 0.25 s for
+---   the answer to a heartbeat. Where nothing can wait, all this is left until the program waits.
+--- * Without `max_block`, the thread takes over when a fifth of the session timeout is left of the *lease*, or a
+---   sixteenth before a function's `grace` begins. With a standalone server and no `grace`, that is after 70% to 80% of
+---   the session timeout. In an ensemble, a function's lease ends earlier.
+--- * A takeover has the effects in "Blocking calls": "disconnected" and "connected", a `gap` in watch streams, and
+---   CONNECTIONLOSS for unanswered requests. The call waits for the reconnection, for at most a third of the session
+---   timeout. The client also reconnects if it has received nothing for two thirds of the session timeout.
 --- * That thread stops a sixth of the session timeout after a command. A program that then hangs loses its holds.
 --- * `io.read` and `io.write` on a pipe, and a pipe that the garbage collector closes, are ordinary blocking calls. So
 ---   are all commands on `memory:` and ClickHouse Keeper.

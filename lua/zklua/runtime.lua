@@ -96,7 +96,7 @@ function M.new(options)
     private_count = 0,
     drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
-    on_spin = nil, -- see break_spin
+    lets_spin = nil, -- see break_spin
     on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do
   }, Runtime)
@@ -214,8 +214,8 @@ local function stuck(what)
 end
 
 --- Call it before a wait fails at once for a permanent reason, such as a closed client. A loop that ignores such
---- failures would block the event loop, so that no session could close. Here it pauses now and then, unless the
---- runtime's owner deals with it: then `on_spin(task)` returns true.
+--- failures would block the event loop, so that no session could close. Here it pauses now and then, unless
+--- `lets_spin(task)` says that the runtime's owner will interrupt it.
 function Runtime:break_spin()
   local task = self.scheduler.waiting() and self:current()
   if not task then
@@ -223,7 +223,7 @@ function Runtime:break_spin()
   end
   task.spins = (task.spins or 0) + 1
   local excess = task.spins - REFUSED_MAX
-  if excess > 0 and excess % SPIN_STEP == 0 and not (self.on_spin and self.on_spin(task)) then
+  if excess > 0 and excess % SPIN_STEP == 0 and not (self.lets_spin and self.lets_spin(task)) then
     self.scheduler.sleep(SPIN_PAUSE)
   end
 end
@@ -453,8 +453,8 @@ function Runtime:daemon(fn, ...)
   return start_daemon(self, self.scheduler.background or self.scheduler.daemon, fn, ...)
 end
 
---- Like `daemon`, for a task that updates caches. It also runs inside reads (scheduler/uv_refresher.lua), so it must
---- not call the program's functions.
+--- Like `daemon`, for a task that updates caches or holds. It also runs inside reads (scheduler/uv_refresher.lua) and
+--- around shell commands, so it must not call the program's functions.
 function Runtime:updater(fn, ...)
   return start_daemon(self, self.scheduler.daemon, fn, ...)
 end

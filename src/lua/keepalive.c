@@ -25,7 +25,7 @@ enum {
     GAPS_PER_TIMEOUT = 40,
     TAKEOVERS_PER_TIMEOUT = 16, /* this share is left for one before the work must stop */
     RETURNS_PER_TIMEOUT = 6,  /* a program that runs for this share takes over, connected or not */
-    RESERVES_PER_TIMEOUT = 3, /* without max_block, this share of the lease is left at a takeover */
+    RESERVES_PER_TIMEOUT = 5, /* without max_block, this share of the lease is left at a takeover */
     LINGERS_PER_TIMEOUT = 6, /* the thread stays for this share after a command, for the next one */
     LINK_COUNT = 2,
     TEXT_COUNT = 9
@@ -40,7 +40,8 @@ enum mode {
 
 struct zkl_keepalive {
     struct zkl_access access; /* the thread's */
-    int64_t max_block_ms;     /* 0: the thread serves only shell commands */
+    bool is_for_commands;     /* it serves only shell commands, and has no max_block_ms */
+    int64_t max_block_ms;
     int wake[2]; /* a pipe to the thread */
     atomic_llong *shared_lease;
 
@@ -51,7 +52,7 @@ struct zkl_keepalive {
     int64_t seen_ms;          /* the last check-in */
     int64_t progress_ms;      /* the last check-in or report of progress */
     int64_t returned_ms;      /* the last check-in after a block */
-    int64_t command_end_ms;   /* of the last shell command; ZKL_NEVER while it runs */
+    bool has_hold;            /* otherwise a thread for commands does nothing */
     int64_t renewing_ms;      /* since when the program renews the lease, or ZKL_NEVER */
     int64_t margin_ms;        /* its work stops so long before the end of the work lease */
     bool has_overrun;         /* a call has outlasted max_block since the program last asked */
@@ -68,6 +69,9 @@ struct zkl_keepalive {
 };
 
 static const struct zkl_allocator allocator = { zkl_realloc, NULL };
+
+/* Of the process's last shell command; ZKL_NEVER while it runs. */
+static atomic_llong command_end_ms;
 
 static int64_t clock_ms(void)
 {
@@ -136,8 +140,16 @@ static int64_t renewal_interval_ms(const struct zkl_keepalive *keepalive)
 
 static int64_t blocked_ms(const struct zkl_keepalive *keepalive)
 {
-    if (keepalive->command_end_ms == ZKL_NEVER) return keepalive->seen_ms;
+    if (keepalive->is_for_commands && command_end_ms == ZKL_NEVER) return keepalive->seen_ms;
     return keepalive->seen_ms + zkl_keepalive_gap_ms(keepalive->program.timeout_ms);
+}
+
+/* The last moment for a takeover that renews the work lease before the work must stop. */
+static int64_t last_for_work_ms(const struct zkl_keepalive *keepalive)
+{
+    const struct zkl_proven *work = &keepalive->program.lease.work;
+    if (keepalive->renewing_ms == ZKL_NEVER) return ZKL_NEVER;
+    return work->until_ms - keepalive->margin_ms - work->timeout_ms / TAKEOVERS_PER_TIMEOUT;
 }
 
 /* A heartbeat may be late by one renewal interval, unless that endangers the work lease. */
@@ -150,28 +162,26 @@ static int64_t overdue_ms(const struct zkl_keepalive *keepalive)
                      program->ping_interval_ms;
     if (keepalive->renewing_ms == ZKL_NEVER) return due_ms + interval_ms;
     due_ms = lesser(due_ms, greater(work->renewed_ms + interval_ms, keepalive->renewing_ms));
-    int64_t last_ms = work->until_ms - keepalive->margin_ms -
-                      work->timeout_ms / TAKEOVERS_PER_TIMEOUT;
-    return lesser(due_ms + interval_ms, last_ms);
+    return lesser(due_ms + interval_ms, last_for_work_ms(keepalive));
 }
 
 static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
 {
     const struct zkl_handover_info *program = &keepalive->program;
     int64_t earliest_ms = greater(overdue_ms(keepalive), blocked_ms(keepalive));
-    if (keepalive->max_block_ms > 0) return earliest_ms;
-    int64_t end_ms = keepalive->renewing_ms == ZKL_NEVER
-                         ? program->lease.valid_until_ms
-                         : program->lease.work.until_ms - keepalive->margin_ms;
-    return greater(earliest_ms, end_ms - program->timeout_ms / RESERVES_PER_TIMEOUT);
+    if (!keepalive->is_for_commands) return earliest_ms;
+    int64_t last_ms = program->lease.valid_until_ms - program->timeout_ms / RESERVES_PER_TIMEOUT;
+    return greater(earliest_ms, lesser(last_ms, last_for_work_ms(keepalive)));
 }
 
 static int64_t limit_ms(const struct zkl_keepalive *keepalive)
 {
     if (keepalive->mode > SERVING) return keepalive->until_ms;
-    if (keepalive->max_block_ms > 0) return keepalive->progress_ms + keepalive->max_block_ms;
-    if (keepalive->command_end_ms == ZKL_NEVER) return ZKL_NEVER;
-    return keepalive->command_end_ms + keepalive->program.timeout_ms / LINGERS_PER_TIMEOUT;
+    if (!keepalive->is_for_commands) return keepalive->progress_ms + keepalive->max_block_ms;
+    if (!keepalive->has_hold) return 0;
+    int64_t end_ms = command_end_ms;
+    if (end_ms == ZKL_NEVER) return ZKL_NEVER;
+    return end_ms + keepalive->program.timeout_ms / LINGERS_PER_TIMEOUT;
 }
 
 /* --- the thread --------------------------------------------------------------- */
@@ -409,7 +419,7 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
     note_progress(keepalive, now_ms);
     if (info.state == ZKL_CONNECTED && info.has_link) {
         keepalive->is_taken = false;
-        if (keepalive->max_block_ms == 0) keepalive->absence = ZKL_ABSENCE_NONE;
+        if (keepalive->is_for_commands) keepalive->absence = ZKL_ABSENCE_NONE;
     }
     bool is_outdated = refresh_model(keepalive, client, &info);
     keepalive->program = info;
@@ -432,6 +442,7 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
         return NULL;
     }
     keepalive->access = *access;
+    keepalive->is_for_commands = max_block_ms == 0;
     keepalive->max_block_ms = max_block_ms;
     keepalive->progress_ms = clock_ms();
     keepalive->renewing_ms = ZKL_NEVER;
@@ -461,17 +472,22 @@ enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive)
     note_progress(keepalive, clock_ms());
     if (keepalive->progress_ms >= blocked_ms(keepalive)) {
         if (keepalive->has_link) absence = ZKL_ABSENCE_TAKEN;
-        if (absence == ZKL_ABSENCE_NONE && keepalive->max_block_ms > 0)
+        if (absence == ZKL_ABSENCE_NONE && !keepalive->is_for_commands)
             absence = ZKL_ABSENCE_BLOCKED;
     }
     unlock(keepalive);
     return absence;
 }
 
-void zkl_keepalive_set_in_command(struct zkl_keepalive *keepalive, bool is_in_command)
+void zkl_keepalive_set_command_end(int64_t end_ms)
+{
+    atomic_store_explicit(&command_end_ms, end_ms, memory_order_relaxed);
+}
+
+void zkl_keepalive_set_has_hold(struct zkl_keepalive *keepalive, bool has_hold)
 {
     lock(keepalive);
-    keepalive->command_end_ms = is_in_command ? ZKL_NEVER : clock_ms();
+    keepalive->has_hold = has_hold;
     if (keepalive->mode == SERVING) wake(keepalive); /* its limit has changed */
     unlock(keepalive);
 }
@@ -480,8 +496,7 @@ bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
     note_progress(keepalive, clock_ms());
-    bool has_overrun = keepalive->max_block_ms > 0 ? keepalive->has_overrun
-                                                   : keepalive->command_end_ms != ZKL_NEVER;
+    bool has_overrun = keepalive->has_overrun;
     keepalive->has_overrun = false;
     unlock(keepalive);
     return has_overrun;

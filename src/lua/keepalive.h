@@ -44,10 +44,12 @@ void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client
 /* Says that the program is between two blocking calls, so that max_block begins again. That is no
  * check-in either. */
 enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive);
-/* Says whether the program waits for a shell command. Only for a thread without max_block. */
-void zkl_keepalive_set_in_command(struct zkl_keepalive *keepalive, bool is_in_command);
-/* Reports progress too, and returns whether a single call has outlasted max_block since the last time.
- * Without max_block, it returns whether the program is outside of a shell command. */
+/* Tells all threads when the program's last wait for a shell command has ended, on the clock of
+ * zkl_monotonic_us; ZKL_NEVER while it waits. It is cheap enough for each line of a pipe. */
+void zkl_keepalive_set_command_end(int64_t end_ms);
+/* Says whether a thread without max_block has to keep the session during shell commands. */
+void zkl_keepalive_set_has_hold(struct zkl_keepalive *keepalive, bool has_hold);
+/* Reports progress too, and returns whether a single call has outlasted max_block since the last time. */
 bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive);
 /* The heartbeats are the renewals of session/renewal.lua, for work that stops `margin_ms` before the end
  * of its lease. With -1 they are only pings. */

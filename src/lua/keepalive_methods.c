@@ -84,11 +84,11 @@ static int method_progress(lua_State *L)
     return 1;
 }
 
-static int method_set_in_command(lua_State *L)
+static int method_set_has_hold(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
     if (binding->keepalive != NULL) {
-        zkl_keepalive_set_in_command(binding->keepalive, lua_toboolean(L, 2));
+        zkl_keepalive_set_has_hold(binding->keepalive, lua_toboolean(L, 2));
     }
     return 0;
 }
@@ -123,7 +123,7 @@ const luaL_Reg zkl_keepalive_methods[] = {
     { "keep_alive", method_keep_alive },
     { "check_in", method_check_in },
     { "progress", method_progress },
-    { "set_in_command", method_set_in_command },
+    { "set_has_hold", method_set_has_hold },
     { "overran", method_overran },
     { "set_renewing", method_set_renewing },
     { "keepalive_trouble", method_keepalive_trouble },

@@ -40,9 +40,11 @@ static int defer_pipe[2] = { -1, -1 };
 static const char *spared_chunks = "";
 static size_t spared_size;
 static long long block_limit_ms = GRACE_MS;
+static atomic_int hook_mask = LUA_MASKCOUNT;
 /* Since the main thread last resumed a coroutine: how often that was found to block the loop, and
  * how many of its next instructions raise. Each such error leaves one more pcall. */
 static int strikes, errors_due;
+static unsigned resumes; /* by the main thread */
 
 static long long now_ms(void)
 {
@@ -59,14 +61,18 @@ static void hook(lua_State *L, lua_Debug *where)
     }
     long long now = now_ms();
     if (errors_due == 0 && now < atomic_load(&raise_at_ms)) {
-        if (lua_gethookcount(L) == 1) lua_sethook(L, hook, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+        if (lua_gethookcount(L) == 1) lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
+        return;
+    }
+    if (where->event == LUA_HOOKRET) { /* raise at the next instruction, which has a line */
+        lua_sethook(L, hook, hook_mask, 1);
         return;
     }
     lua_getinfo(L, "Sl", where);
     /* The library's own work has to be whole; who called it will be caught soon enough. */
     if (spared_size > 0 && strncmp(where->source, spared_chunks, spared_size) == 0) return;
     if (errors_due == 0) errors_due = ++strikes > 2 ? strikes - 1 : 1;
-    if (--errors_due > 0) lua_sethook(L, hook, LUA_MASKCOUNT, 1);
+    if (--errors_due > 0) lua_sethook(L, hook, hook_mask, 1);
     /* Whoever catches this gets a moment to clean up before it is raised again. */
     atomic_store(&raise_at_ms, now + GRACE_MS);
     lua_pushfstring(L, "%s:%d: interrupted", where->short_src, where->currentline);
@@ -76,8 +82,8 @@ static void hook(lua_State *L, lua_Debug *where)
 static void watch(lua_State *L)
 {
     /* Setting it anew would start its count anew: coroutines that take turns would escape. */
-    if (lua_gethook(L) == hook) return;
-    lua_sethook(L, hook, LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+    if (lua_gethook(L) == hook && lua_gethookmask(L) == hook_mask) return;
+    lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
 }
 
 /* ---- In signal handlers: nothing but async-signal-safe calls, and lua_sethook, which Lua
@@ -237,16 +243,14 @@ void zkl_interrupt_begin(long long limit_ms)
 {
     /* Coroutines are watched when they are next resumed. */
     block_limit_ms = limit_ms > 0 ? limit_ms : GRACE_MS;
+    if (limit_ms > 0) hook_mask = LUA_MASKCOUNT | LUA_MASKRET;
     zkl_interrupt_turned();
     atomic_store(&armed, true);
 }
 
-bool zkl_interrupt_now(lua_State *L, int count)
+unsigned zkl_interrupt_resumes(void)
 {
-    if (!atomic_load(&armed) || atomic_load(&running) != L) return false;
-    errors_due = count;
-    lua_sethook(L, hook, LUA_MASKCOUNT, 1);
-    return true;
+    return resumes;
 }
 
 void zkl_interrupt_turned(void)
@@ -278,7 +282,10 @@ static int resume(lua_State *L, lua_State *co, int argument_count)
     int status = lua_resume(co, L, argument_count, &result_count);
     atomic_store(&running, before);
     if (before != NULL && atomic_load(&armed)) watch(before);
-    if (before == NULL) strikes = errors_due = 0;
+    if (before == NULL) {
+        strikes = errors_due = 0;
+        resumes++;
+    }
 
     if (status != LUA_OK && status != LUA_YIELD) {
         lua_xmove(co, L, 1);

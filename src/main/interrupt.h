@@ -19,6 +19,9 @@ int zkl_interrupt_install(void);
  * Chunks whose names begin with `spared` are not interrupted; the string has to stay. */
 void zkl_interrupt_track(lua_State *L, const char *spared);
 
+/* A number that changes whenever a task has waited or ended. */
+unsigned zkl_interrupt_resumes(void);
+
 /* What a handler does for another signal that is to ask as these do. */
 void zkl_interrupt_ask(int signal);
 
@@ -44,12 +47,9 @@ int zkl_interrupt_signal(void);
 bool zkl_interrupt_settle(void);
 
 /* Begins to interrupt without a signal: at a program's end, tasks that ignore it. They may block
- * the loop for `limit_ms`; 0 means as long as after a signal. */
+ * the loop for `limit_ms`; 0 means as long as after a signal. Any other limit also applies to a few
+ * slow calls, which execute too few instructions to be noticed otherwise. */
 void zkl_interrupt_begin(long long limit_ms);
-
-/* Raises at the next `count` instructions of the running coroutine `L` outside the library, unless
- * it waits first. Returns false, and does nothing, before interrupting has begun. */
-bool zkl_interrupt_now(lua_State *L, int count);
 
 /* The loop turns: nothing needs to be interrupted for the next moment. */
 void zkl_interrupt_turned(void);

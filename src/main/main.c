@@ -20,6 +20,7 @@
 #include "main/launcher/zk_server.h"
 #include "main/modules/library.h"
 #include "main/server/server.h"
+#include "main/shell_calls.h"
 #include "main/supervisor/front.h"
 #include "main/title.h"
 #include "process/descriptors.h"
@@ -55,12 +56,6 @@ static int host_interrupt(lua_State *L)
 {
     zkl_interrupt_begin(luaL_optinteger(L, 1, 0));
     return 0;
-}
-
-static int host_interrupt_now(lua_State *L)
-{
-    lua_pushboolean(L, zkl_interrupt_now(L, (int)luaL_checkinteger(L, 1)));
-    return 1;
 }
 
 static int host_defer(lua_State *L)
@@ -102,7 +97,7 @@ static void push_host(lua_State *L)
         { "defer", host_defer },         /* these three defer SIGTERM: see interrupt.h */
         { "deferred_for", host_deferred_for },
         { "resume", host_resume },
-        { "interrupt_now", host_interrupt_now },
+        { "wrap_shell_calls", zkl_wrap_shell_calls },
         { NULL, NULL },
     };
     luaL_newlib(L, functions);

@@ -304,7 +304,7 @@ function ephemeral.sweep(client, node)
     node.waiter:doubt()
   end
   ephemeral.untie(node)
-  client.runtime:daemon(sweep, client, node)
+  client.runtime:updater(sweep, client, node)
 end
 
 --- Deletes the node. If the server is slow or the caller cannot wait, the deletion continues in the background.

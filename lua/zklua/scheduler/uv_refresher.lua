@@ -26,6 +26,7 @@ local REFUSALS_MAX, REFUSED_SECONDS_MAX = 2, 10
 ---@field has_keepalive fun(): boolean  whether a `max_block` thread keeps any session; set by client/mirror.lua
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
 ---@field reader fun(forks: integer, on_forked: fun()): zklua.Refresh
+---@field poll fun(): boolean  refreshes now; false if that is not possible
 ---@field add_user fun(): fun()  the timer runs until each user has called the result
 
 local M = {}
@@ -83,7 +84,7 @@ end
 function M.new(scheduler, waits, run_daemons, warn)
   -- The limit is a little longer than ABSENCE, so that a read refreshes before it would find the data stale.
   local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), is_refreshing = false,
-    iterables = setmetatable({}, { __mode = "k" }) }
+    iterables = setmetatable({}, { __mode = "k" }), has_keepalive = function() return false end }
   local users, is_checking, has_warned = 0, false, false
   -- When the next refresh is due. During an iteration `retry_at` is later, so that few reads search the stack. A read
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.
@@ -124,6 +125,11 @@ function M.new(scheduler, waits, run_daemons, warn)
       scheduler.background(check)
     end
     return remove_user
+  end
+
+  function self.poll()
+    return waits.postponed() < QUEUED_MAX and not scheduler.stopped and not is_iterating(self.iterables)
+      and run_daemons() ~= nil
   end
 
   local function refresh_now()

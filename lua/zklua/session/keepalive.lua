@@ -8,6 +8,9 @@ local logins = require "zklua.session.login"
 local tls = require "zklua.session.tls"
 local wrong = require "zklua.base.wrong"
 
+---@class zklua.Session
+---@field was_in_command boolean|nil  the stall that is being reported was a shell command, with a thread for it
+
 local M = {}
 
 local VARIABLE = "ZKLUA_MAX_BLOCK"
@@ -160,7 +163,7 @@ end
 ---@return string|nil
 function M.stall_advice(connection, seconds)
   local max_block, session = connection.options.max_block, connection.session
-  if not max_block and (session:forked() or session.core:overran()) then
+  if not max_block and not session.was_in_command then
     return "sessions send no heartbeats meanwhile: use zk.run for commands and zk.pause in long loops"
       .. (M.is_supported(connection) and ", or set max_block in zk.connect" or "")
   elseif max_block and seconds > max_block.seconds and (session:forked() or session.core:overran()) then

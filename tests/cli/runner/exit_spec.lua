@@ -79,6 +79,18 @@ describe("a script", function()
     assert.equal(3, (run("zk.spawn(function() jobs:take() loop() end) zk.pause() os.exit(3)")))
   end)
 
+  it("exits by os.exit beside a loop that ignores CLOSED and runs commands #heavy", function()
+    local status, output = run("zk.spawn(loop) zk.pause() os.exit(3)", "c:get('/') os.execute('echo; sleep 0.2')")
+    assert.same({ 3, true }, { status, #output < 20 })
+  end)
+
+  it("writes a message whose log has not started, at os.exit where nothing can wait", function()
+    local result = program.run({ program.zklua(), "-s", "memory:", "-e", [[
+      local c = assert(zk.connect({ log = function() end }))
+      table.sort({ 1, 2 }, function() c.connection:log("warning", "late") os.exit(3) end)]] })
+    assert.same({ 3, "zklua: late\n" }, { result.code, result.stderr })
+  end)
+
   for name, code in pairs({
     ["a callback"] = "uv.new_timer():start(0, 0, function() os.exit(3) end) zk.sleep(60)",
     ["a function of table.sort"] = "table.sort({ 1, 2 }, function() os.exit(3) end)",
@@ -97,9 +109,9 @@ describe("a script", function()
     assert.same({ 0, "false\tconnected\n" }, { run("print(pcall(os.exit, 'x'), c:state())") })
   end)
 
-  for _, ending in ipairs({ "", "os.exit(0)" }) do
-    it("lets an interrupted loop and other tasks clean up, at its end: " .. ending, function()
-      assert.same({ 0, "closed\nreturned\n" }, { run([[
+  for ending, output in pairs({ [""] = "closed\nreturned\n", ["os.exit(0)"] = "returned\n" }) do
+    it("lets other tasks clean up beside a loop, at its end: " .. ending, function()
+      assert.same({ 0, output }, { run([[
         zk.spawn(function()
           local _ <close> = setmetatable({}, { __close = function() print("closed") end })
           loop()

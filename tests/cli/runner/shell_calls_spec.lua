@@ -1,6 +1,7 @@
 -- os.execute and io.popen in the executable: programs that wait for commands for longer than their session timeout.
 local holder = require("support.holder")
 local places = require("support.local")
+local program = require("support.program")
 local zkserver = require("support.zkserver")
 
 local KEPT = "valid\twritten\n"
@@ -14,6 +15,11 @@ local WORK = [[
     print(hold:valid())
   end
 ]]
+
+-- A command that deletes the node of `held`.
+local REMOVE = ([[
+  local remove = ("%s -s %%s delete %%s; "):format(c.connection.endpoints[1], held._node.path)
+]]):format(program.zklua())
 
 -- A name, the program after holder.lua's prelude, and a pattern for its output.
 local CASES = {
@@ -76,8 +82,45 @@ local CASES = {
     local task = zk.spawn(function() end)
     block()
     print(task:done(), c.connection.state, (task:wait()))]], "false\tconnected\ttrue\n" },
-  { "does not reconnect within a third of the session timeout", "os.execute('sleep 5') print(attaches())", "1\n",
-    options = "session_timeout = 18" },
+  { "counts the time until a takeover from its own start", [[
+    local stream = assert(c:watch(path .. "/data"))
+    zk.sleep(2.7)
+    elsewhere(("c:create('%s/data') zk.sleep(5.3)"):format(path))
+    print(stream:next().type, attaches())]], "created\t1\n", options = "session_timeout = 9" },
+  { "does not reconnect well before a grace", [[
+    assert(held:with(function() os.execute("sleep 4.5") zk.sleep(0.1) end))
+    print(attaches())]], "1\n", options = "session_timeout = 12, grace = 4" },
+  { "does not reconnect between short commands", [[
+    for _ = 1, 12 do os.execute("sleep 0.5") end
+    print(attaches())]], "1\n", options = "session_timeout = 6" },
+  { "shows that the node was deleted meanwhile", REMOVE .. [[
+    os.execute(remove .. "sleep 0.3")
+    for _ = 1, 10 do if held:valid() then os.execute("sleep 0.3") end end
+    print(held:valid(), held.lost:is_set())]], "false\ttrue\n", options = "session_timeout = 18" },
+  { "shows that the node was deleted, also after a takeover", REMOVE .. [[
+    os.execute(remove .. "sleep 6")
+    print(held:valid())]], "false\n" },
+  { "sends a background release first", [[
+    local first = assert(c:lock(path .. "/first"):acquire())
+    string.gsub("x", ".", function() first:release() end)
+    elsewhere(("print(c:lock('%s/first'):acquire(5) ~= nil)"):format(path))]], "true\n" },
+  { "runs no luv callback without a takeover", [[
+    local has_run = false
+    require("luv").new_timer():start(0, 0, function() has_run = true end)
+    os.execute("sleep 2")
+    print(has_run)]], "false\n", options = "session_timeout = 18" },
+  { "keeps a lock that is acquired between two reads of a pipe", [[
+    held:release()
+    local pipe = io.popen("echo; sleep 6")
+    pipe:read()
+    held = assert(c:lock(path .. "/lock"):acquire())
+    pipe:read()
+    report()]], KEPT },
+  { "loses a lock in other blocking code after an error of a pipe", [[
+    local pipe = io.popen("true")
+    pcall(pipe.read, pipe, "?")
+    require("luv").sleep(7000)
+    report()]], LOST .. ".*" },
   { "runs to its end if the session is lost, and also after LOST", [[
     c.connection.options.log = function() end
     print((select(3, held:with(function()
@@ -123,6 +166,36 @@ describe("a shell command in the executable #once", function()
         assert.matches("^started\n" .. case[3] .. "$", holder.output(case.started))
       end)
     end
+  end)
+
+  it("leaves the methods of files in a table, with the errors that they have in Lua", function()
+    local code = [[
+      local reader, writer = io.popen("echo"), io.popen("cat", "w")
+      getmetatable(io.stdout).__index.greet = function() return "hello" end
+      print(reader:greet(), io.stdout:greet())
+      for _, call in ipairs({
+        function() writer:write("", {}) end,
+        function() writer.write() end,
+        function() reader:read("?") end,
+        function() reader.read(reader, {}) end,
+        function() for _ in reader:lines("?") do end end,
+        function() for _ in writer:lines() do end end,
+        function() io.stdin:read("?") end,
+        function() io.close(1) end,
+        function() local run = os.execute run({}) end,
+      }) do
+        print((select(2, pcall(call)):match(":(%d+: .*)")))
+      end]]
+    assert.equal(program.run({ "lua5.4", "-e", code }).stdout, program.run({ program.zklua(), "-e", code }).stdout)
+  end)
+
+  it("runs almost no Lua code for a line of a pipe", function()
+    local started = holder.start(zkserver.shared().connect_string, [[
+      local reader, writer, count = io.popen("seq 50000"), io.popen("cat >/dev/null", "w"), 0
+      debug.sethook(function() count = count + 1000 end, "", 1000)
+      for line in reader:lines() do writer:write(line) end
+      print(count / 50000 < 50)]], { executable = true, options = "max_block = nil" })
+    assert.equal("true\n", holder.output(started))
   end)
 
   it("has the streams, parent, results and errors that it has in Lua", function()

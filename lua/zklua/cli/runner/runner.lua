@@ -3,7 +3,7 @@
 --- held is free at once.
 ---
 --- `host` is what the executable knows: `version`, `wake_fd`, and the functions of src/main/main.c:
---- `signal` (the first one's number, or nil), `interrupt`, `interrupt_now` and `turned`.
+--- `signal` (the first one's number, or nil), `interrupt`, `turned` and `wrap_shell_calls`.
 local api_variable = require "zklua.base.api_variable"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
@@ -157,8 +157,8 @@ local function new_run(host, plan, auth)
     end,
   })
   self.runtime.typed = plan.code
-  self.runtime.on_spin = function(task)
-    return self:interrupt_spin(task)
+  self.runtime.lets_spin = function(task) -- a loop that blocks is interrupted: see src/main/interrupt.h
+    return self.is_ending or host.signal() or plan.action == "console" and task.name == "line"
   end
   self.runtime.scheduler.sigterm = function(on_signal)
     return require("zklua.cli.runner.sigterm")(host, self.runtime.scheduler, on_signal)
@@ -198,17 +198,6 @@ function Run:tell_local(directory)
     self.local_told = true
     say("no server specified; using your local server (local:) in " .. directory, false, self.runtime)
   end
-end
-
--- While the program ends, interrupts a task that ignores the failures of its waits, through one more pcall each time.
--- Returns false if the task is to pause instead. A line of the console keeps running, so that Ctrl-C can interrupt it.
-function Run:interrupt_spin(task)
-  local depth = (task.interruptions or 0) + 1
-  if not self.host.interrupt_now(depth) then
-    return self.plan.action == "console" and task.name == "line"
-  end
-  task.interruptions = depth
-  return true
 end
 
 -- From now on the executable is told of each turn of the loop, and interrupts what stops it.
@@ -295,6 +284,17 @@ function Run:replace_exit()
   end
 end
 
+-- Loads hold_keeper.lua at the first shell command of a program that has a client.
+function Run:keep_holds_in_commands()
+  local runtime, keeper = self.runtime, nil
+  self.host.wrap_shell_calls(function(is_due)
+    keeper = keeper or next(runtime.connections) and require("zklua.cli.runner.hold_keeper").new(runtime)
+    return keeper and keeper:begin(is_due)
+  end, function()
+    return keeper and keeper:finish()
+  end)
+end
+
 -- The program is a task inside the event loop. libuv is not reentrant, and would wait for that very task.
 local function refuse_uv_run()
   uv.run = function()
@@ -312,6 +312,7 @@ function Run:end_tasks()
   if not left[1] then
     return
   end
+  self.is_ending = true
   self.host.interrupt()
   self:insist()
   local deadline = runtime:now() + TASKS_TIMEOUT
@@ -435,7 +436,7 @@ local function run(host, plan)
   readonly.is_set = plan.no_writes or false
   local self = new_run(host, plan, auth)
   package.loaded["zklua"] = require("zklua.facade").new(self.runtime)
-  require("zklua.cli.runner.shell_calls")(self.runtime)
+  self:keep_holds_in_commands()
   local problem = select(2, self:read_settings())
     or select(3, require("zklua.client.acl.default")(self.runtime.scheduler.machine))
   if problem then

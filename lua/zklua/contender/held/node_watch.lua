@@ -111,7 +111,7 @@ local function look_after(session, young, delay)
       end
       for _, held in ipairs(holds) do
         if not held._over then
-          runtime:daemon(follow, held)
+          runtime:updater(follow, held)
         end
       end
     end
@@ -126,10 +126,9 @@ function M.follow_soon(held, delay)
   session.young, delay = session.young or {}, delay or SHORT
   local young = session.young[delay]
   if not young then
-    local start = runtime.scheduler.background or runtime.scheduler.daemon
     young = { holds = {}, arrived = runtime.scheduler.event() }
     session.young[delay] = young
-    start(look_after, session, young, delay)
+    runtime.scheduler.daemon(look_after, session, young, delay)
   end
   local holds = young.holds
   trim(holds)
@@ -144,7 +143,7 @@ end
 function M.follow_now(held)
   local runtime = held._client.runtime
   held._first_read = flags.new(runtime)
-  runtime:daemon(function()
+  runtime:updater(function()
     follow(held)
     held._first_read:set()
   end)
