@@ -106,9 +106,9 @@ function zk.start(options) end
 --- * preread, in `stream {}`;
 --- * `ssl_client_hello_by_lua`, `ssl_certificate_by_lua` and `ssl_session_fetch_by_lua`.
 ---
---- In other phases they raise an error immediately, so start a *task* with `zk.spawn` there. Only `release`, `resign`
---- and `close` work in those phases, and finish in the background. `init_by_lua` may require the module and keep
---- `zk.client()`, but cannot connect, read or start a task.
+--- In other phases they raise an error immediately, so start a *task* with `zk.spawn` there. Calls that end a *hold*,
+--- such as `release` and `item:done`, work in those phases, and finish in the background. `init_by_lua` may require the
+--- module and keep `zk.client()`, but cannot connect, read or start a task.
 ---
 --- #### Default timeouts
 ---
@@ -327,8 +327,10 @@ function Discovery:report() end
 --- `lua_check_client_abort on`, they are also released when its client disconnects. The log phase still belongs to
 --- the request. The same rules apply to permits, terms and queue items, and to a timer's locks.
 ---
---- A timer or task that outlasts the request finds the hold lost: `valid` is false, and `sleep`, `with`, fenced writes
---- and `release` fail with LOST. That `release` also logs a warning.
+--- A timer or task that outlasts the request finds the hold lost: `valid` is false, and `sleep`, `with` and fenced
+--- writes fail with LOST. Calls that end the hold, such as `release` and `item:done`, still succeed as the first action
+--- of a task or zero-delay timer that the log phase starts. Once zklua has released the hold, about 50 ms after the
+--- request at the latest, they fail with LOST and log a warning.
 ---
 --- If a light thread is killed, its locks are released once the threads and *tasks* that it has started have ended. To
 --- hand a *hold* to its parent, a light thread must return.

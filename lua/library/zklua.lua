@@ -130,11 +130,13 @@ local zk = {}
 ---   module should therefore connect in a function, not while it loads. The `require` of the zklua executable can wait.
 ---
 --- Calls that end a *hold* or a membership also work there, and so they do in a finalizer and in a Tarantool
---- transaction. `release`, `retry`, `resign`, `close`, `node:delete` and `<close>` return true immediately, and send
---- their requests in the background.
+--- transaction. `release`, `retry`, `resign`, `close`, `node:delete`, `<close>`, `item:done` and `item:fail` return
+--- true immediately, and send their requests in the background. If `item:done` or `item:fail` then fails, it logs a
+--- warning and releases the item.
 ---
---- The exceptions need the server's answer. In all those places they raise an error, and change nothing: `item:done`,
---- `item:fail`, `barrier:leave`, `held:with`, a write lock's `downgrade`, and the requeuing of an item without a lease.
+--- The exceptions need the server's answer. In all those places they raise an error, and change nothing:
+--- `barrier:leave`, `held:with`, a write lock's `downgrade`, and the requeuing or dead-lettering of an item without a
+--- lease. So do `item:done` and `item:fail` in a Tarantool transaction, which may yet be rolled back.
 ---
 --- ### Connection loss
 ---
@@ -4762,7 +4764,8 @@ function Queue:close() end
 local Item = {}
 
 --- Acknowledges the item, and deletes it from the queue. The call also succeeds if another client has deleted the item.
---- The result `true` is certain, also after connection loss. With `lease = false`, the call sends no request.
+--- The result `true` is certain, also after connection loss. Only where the call cannot wait, it returns true first and
+--- logs a failure. With `lease = false`, the call sends no request.
 ---
 --- Errors: LOST (the item is no longer held), NOTCONNECTED (only on a client with `fail_fast`; repeat the call).
 ---

@@ -38,6 +38,8 @@ local NEEDS_ADAPTER = '. If the coroutine belongs to another event loop, zklua n
   .. 'zklua.cqueues, zklua.tarantool or resty.zklua; HAProxy and Copas are not supported. See "Embedding in a Lua '
   .. 'program" in the manual'
 
+local NEEDS_PHASE = ". A task cannot work under the request's holds: do that in an earlier phase"
+
 local WEAK_KEYS = { __mode = "k" }
 
 local Runtime = {}
@@ -249,7 +251,7 @@ local function adopt(self, co)
   if visitor and not task then
     task = tasks.new(self, "a host coroutine")
     task.is_hosts, task.background = true, true
-    task.visitor = self.scheduler.notice_end and visitor -- elsewhere it would keep its weak key alive
+    task.visitor = self.scheduler.has_ended and visitor -- elsewhere it would keep its weak key alive
     self.tasks[visitor] = task
   end
   return task
@@ -302,7 +304,7 @@ local function find_waiter(self, what)
     local is_plain = reason == reasons.IN_PLAIN_COROUTINE
     wrong(("%s cannot wait %s: %sstart a task with zk.spawn%s"):format(what, reason,
       is_plain and "create it with zk.coroutine.wrap, or " or "",
-      is_plain and not self.scheduler.serves_requests and NEEDS_ADAPTER or ""))
+      self.scheduler.serves_requests and (is_plain and "" or NEEDS_PHASE) or is_plain and NEEDS_ADAPTER or ""))
   end
   task.root.has_waited = true -- see nginx/step_down.lua
   return task

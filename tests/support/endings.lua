@@ -31,7 +31,8 @@ local function is_finished(c, path)
 end
 
 -- Each row gets a client, a path and the module, and returns the call. Unless a row has `has_ended`, the call must
--- delete all ephemeral nodes below the path. One with `may_raise` needs the server's answer.
+-- delete all ephemeral nodes below the path. One with `may_raise` needs the server's answer. One with `needs_commit`
+-- raises in a transaction.
 local ROWS = {
   { "release of a lock", function(c, path) return method(assert(c:lock(path):acquire(WAIT)), "release") end },
   { "<close> of a lock", function(c, path) return at_end_of_scope(assert(c:lock(path):acquire(WAIT))) end },
@@ -101,10 +102,14 @@ local ROWS = {
   { "downgrade", may_raise = true, function(c, path)
     return method(assert(c:rwlock(path):write():acquire(WAIT)), "downgrade")
   end, has_ended = function(c, path) return assert(c:children(path))[1]:find("READ") end },
-  { "done of an item", may_raise = true, function(c, path) return method(take(c, path), "done") end,
+  { "done of an item", needs_commit = true, function(c, path) return method(take(c, path), "done") end,
     has_ended = is_finished },
-  { "fail of an item", may_raise = true, function(c, path) return method(take(c, path), "fail", "why") end,
+  { "fail of an item", needs_commit = true, function(c, path) return method(take(c, path), "fail", "why") end,
     has_ended = is_finished },
+  { "done of an item, and then its <close>", needs_commit = true, has_ended = is_finished, function(c, path)
+    local item = take(c, path)
+    return function() return item:done() and at_end_of_scope(item)() end
+  end },
   { "release of an item without a lease", may_raise = true, has_ended = is_requeued, function(c, path)
     return method(take(c, path, { lease = false }), "release")
   end },
@@ -162,7 +167,7 @@ local function check(zk, c, own, path, row, place)
     end
   end)
   if ok == false then
-    assert(row.may_raise and result:find("cannot wait", 1, true), result)
+    assert(row.may_raise and result:find("cannot wait") or row.needs_commit and result:find("commit it first"), result)
     assert(not has_ended(), "it has raised an error, and ended the hold")
     result, message = call()
   end

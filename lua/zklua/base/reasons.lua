@@ -12,7 +12,7 @@ return {
   IN_TIMEOUT = "(zk.timeout)",
   NOT_HELD = "is no longer held",
   ORPHANED = "it was released at the end of the request, timer or light thread that acquired it; acquire it in the "
-    .. "code that uses it",
+    .. "code that uses it, or end it directly in the log phase",
   LAPSED = "its lease could not be renewed in time", -- `once` stores this one: do not reword it
   RAN = "was already run by",
   OTHER_DIALECT = "is a contender in the dialect",

@@ -129,11 +129,18 @@ function Held:_orphan()
   end
 end
 
---- Loses it now if its request has ended, or a timer that starts at once would still find it held.
+--- Whether the request that it is tied to has ended. The scheduler then deletes its node at its next look.
+---@return boolean
+function Held:_has_outlasted_request()
+  local node = self._node
+  return node.visitor ~= nil and self._client.runtime.scheduler.has_ended(node.visitor)
+end
+
+--- Loses it now if its request has ended, or a timer that starts at once would still find it held. Calls that only end
+--- the hold skip this: they succeed as long as the node exists.
 function Held:_check_request()
-  local visitor = self._node.visitor
-  if visitor then
-    self._client.runtime.scheduler.notice_end(visitor)
+  if self:_has_outlasted_request() then
+    self._client.runtime.scheduler.on_gone(self._node.visitor)
   end
 end
 
@@ -326,7 +333,6 @@ end
 
 -- Counts one release, and deletes the node after the last.
 function Held:_drop()
-  self:_check_request()
   if self._node.is_orphan then -- the program has worked without it, and may not check this result
     local message = self:_loss_message(reasons.ORPHANED)
     self._client.connection:log("warning", message)

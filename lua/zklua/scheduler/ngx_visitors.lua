@@ -135,11 +135,9 @@ function M.attach(scheduler)
     end
   end
 
-  --- Does not wait for the next look. The log phase runs just after the request's end, and still belongs to it.
-  function scheduler.notice_end(visitor)
-    if lives.ended(visitor.life) and ngx.get_phase() ~= "log" then
-      scheduler.on_gone(visitor)
-    end
+  --- The log phase runs just after the request's end, and still belongs to it.
+  function scheduler.has_ended(visitor)
+    return lives.ended(visitor.life) and ngx.get_phase() ~= "log"
   end
 
   --- What stands for the life of a coroutine that nginx has made; nil for one of the scheduler's own.

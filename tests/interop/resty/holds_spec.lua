@@ -57,6 +57,30 @@ local SERVER = [[
     }
   }
 
+  location /finished {
+    access_by_lua_block { ngx.ctx.held = assert(require("shared").acquire()) }
+    content_by_lua_block { ngx.print("served") }
+    log_by_lua_block {
+      local held, path, how, method = ngx.ctx.held, ngx.var.arg_path, ngx.var.arg_use:match("(%a+)_(%a+)")
+      local function finish()
+        local _, ok, message = pcall(held[method], held, ({ fail = "why", delete = "/a", with = error })[method])
+        ngx.log(ngx.NOTICE, path, ": ", tostring(message or ok), ".")
+      end
+      if how == "timer" then ngx.timer.at(0, finish)
+      elseif how == "late" then ngx.timer.at(0, function() held.lost:wait() finish() end)
+      elseif how == "task" then require("resty.zklua").spawn(finish)
+      else finish() end
+    }
+  }
+  location /refused {
+    access_by_lua_block {
+      ngx.ctx.held = assert(require("shared").acquire())
+      assert(require("resty.zklua").client():set_acl(ngx.ctx.held.path:match("(.*)/"), "read"))
+    }
+    content_by_lua_block { ngx.print("served") }
+    log_by_lua_block { ngx.ctx.held:done() }
+  }
+
   location /first { access_by_lua_block { assert(require("shared").acquire()) } try_files /none /second?$args; }
   location /second {
     access_by_lua_block { ngx.ctx.message = select(2, require("shared").acquire(math.huge)) }
@@ -77,7 +101,8 @@ local LOCATIONS = {
       ngx.location.capture("/" .. name)
     end))
   ]],
-  -- Each use is the timer's first, since any of them could make the loss known to the others.
+  -- Each use is the timer's first, since any of them could make the loss known to the others. Those that end the hold
+  -- succeed until its node is deleted.
   hand_over = [[
     local held, use, path = assert(require("shared").acquire()), ngx.var.arg_use, ngx.var.arg_path
     local USES = {
@@ -89,6 +114,7 @@ local LOCATIONS = {
       done = function() return held:done() end,
     }
     ngx.timer.at(0, function()
+      if use == "release" or use == "done" then held.lost:wait() end
       local ok, message, code = USES[use]()
       ngx.log(ngx.NOTICE, path, ": ", ok and "succeeded" or code, " ", message, ".")
     end)
@@ -162,6 +188,36 @@ describe("a hold of an nginx request #once", function()
       end
     end)
   end
+
+  for _, how in ipairs({ "direct", "timer", "task" }) do
+    it("is ended by the log phase: " .. how, function()
+      for _, kind in ipairs(KINDS) do
+        local _, path = get("finished", kind, how .. "_release")
+        assert.equal("true", server:logs(path .. ": (%a+)"))
+        await_release(path)
+      end
+      for method, dead_letters in pairs({ done = 0, fail = 1 }) do
+        local _, path = get("finished", "item", how .. "_" .. method)
+        assert.equal("true", server:logs(path .. ": (%a+)"))
+        patience.eventually(zk, function() return c:queue(path):size() == 0 end)
+        assert.equal(dead_letters, #assert(c:queue(path):failed()))
+      end
+    end)
+  end
+
+  it("logs an acknowledgement that fails in the background, or comes too late", function()
+    local _, path = get("refused", "item")
+    server:logs("%[warn%][^\n]*item:done has failed[^\n]*NOAUTH[^\n]*" .. path)
+    _, path = get("finished", "item", "late_done")
+    server:logs("%[warn%][^\n]*LOST: item " .. path .. "[^\n]*directly in the log phase")
+  end)
+
+  it("names an earlier phase for work under it that the log phase cannot do", function()
+    for _, method in ipairs({ "delete", "with" }) do
+      local _, path = get("finished", "lock", "direct_" .. method)
+      server:logs(path .. ": [^\n]*cannot wait[^\n]*earlier phase")
+    end
+  end)
 
   it("is waited for by another thread of its handler", function()
     assert.equal("served", (get("threads", "lock")))

@@ -155,21 +155,43 @@ function Item:_unpack()
   return nil, message, code ~= "LOST" and code or nil
 end
 
--- The success of `done` and `fail` is certain, so they cannot continue in the background.
+-- Runs `step(acknowledge.remove)` in a background task, where a failure may have no caller to go to.
 ---@param item zklua.QueueItem
 ---@param what string
-local function prepare_to_finish(item, what)
-  item:_check_request()
-  if not item._over then
-    item._client.runtime:must_wait(what)
+---@param step fun(remove: function): boolean|nil, string|nil, string|nil
+---@return true|nil, string|nil message, string|nil code
+local function finish_logged(item, what, step)
+  local done, message, code = step(acknowledge.remove)
+  if done == nil then
+    item._client.connection:log("warning", ("%s has failed: %s"):format(what, message))
   end
+  return done ~= nil or nil, message, code
+end
+
+-- `done` or `fail`. It uses the background if the caller cannot wait, or the item's request has just ended.
+---@param item zklua.QueueItem
+---@param what string
+---@param step fun(remove: function): any, string|nil, string|nil
+---@return true|nil, string|nil message, string|nil code
+local function finish(item, what, step)
+  local runtime = item._client.runtime
+  if item._node.is_orphan then
+    return item:_drop() -- logs and returns LOST
+  elseif item._over or item._released or runtime:can_wait() and not item:_has_outlasted_request() then
+    return step(acknowledge.conclude)
+  elseif runtime.scheduler.in_transaction and runtime.scheduler.in_transaction() then
+    runtime:must_wait(what) -- the item's work may yet be rolled back
+  end
+  ephemeral.untie(item._node)
+  local ok, message, code = final_writes(item, nil, finish_logged, item, what, step)
+  Held.release(item)
+  return ok, message, code
 end
 
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
-  prepare_to_finish(self, "item:done")
-  return acknowledge.conclude(self, {})
+  return finish(self, "item:done", function(remove) return remove(self, {}) end)
 end
 
 --- Requeues the item: in its position, or with a delay at the end.
@@ -180,7 +202,6 @@ function Item:release(options)
     return true
   end
   local delay = unleased_items.delay_of(self, options)
-  self:_check_request()
   local is_held = not (self._over or self._released)
   if is_held and delay then
     ephemeral.untie(self._node) -- the writes continue after a host's request has ended
@@ -218,11 +239,14 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  prepare_to_finish(self, "item:fail")
-  return aside.fit(reason, function(text)
-    return acknowledge.conclude(self, { needs_proof = true, needs_acl = true, more = function(transaction)
-      return aside.add(transaction, self, text, { deadline = self._client:never() })
-    end, on_conflict = function() aside.rename(self) end })
+  local how = { needs_proof = true, needs_acl = true, on_conflict = function() aside.rename(self) end }
+  return finish(self, "item:fail", function(remove)
+    return aside.fit(reason, function(text)
+      function how.more(transaction)
+        return aside.add(transaction, self, text, { deadline = self._client:never() })
+      end
+      return remove(self, how)
+    end)
   end)
 end
 
