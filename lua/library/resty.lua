@@ -340,9 +340,9 @@ function Discovery:report() end
 ---
 --- ### Acquiring a lock twice in one request
 ---
---- A request keeps its locks in later phases and after an internal redirect. If a later handler would have to wait for
---- one of them, its call fails immediately with BUSY, and the message says why. With `reentrant = true`, it gets an
---- inner hold instead. The light threads of one handler wait for each other, and a subrequest waits for its parent.
+--- A request keeps its locks in later phases and after an internal redirect, and also those of its subrequests. Each
+--- handler and light thread is a holder of its own, even with `reentrant = true`, so it waits for the others' locks.
+--- When that wait ends with BUSY, the message says that this request holds the lock. A wait without a limit never ends.
 ---
 --- ### Closing a client when a worker exits
 ---

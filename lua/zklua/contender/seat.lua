@@ -72,31 +72,6 @@ local function take(client, seats, deadline, stay, answered)
   return place.hand_out and place:hand_out() or Held.new(client, place.node, seats, seats.held_options)
 end
 
--- Whether `holds` alone keep a contender waiting.
-local function are_blocking(holds, seats)
-  local count = 0
-  for _, held in ipairs(holds) do
-    count = count + ((held._of.kind ~= "read" or seats.kind ~= "read") and #held:_singles() or 0)
-  end
-  return count + (seats.count or 1) > (seats.count and (seats._number or math.huge) or 1)
-end
-
--- As `take`, for a request of nginx, which may still have holds from its earlier handlers.
-local function take_in_request(client, seats, ...)
-  local earlier = client.runtime.earlier_holds
-  local own, explanation = earlier:find(client, seats)
-  if own and are_blocking(own, seats) then
-    return false, "BUSY: " .. explanation, "BUSY"
-  end
-  local held, message, code = take(client, seats, ...)
-  if held then
-    earlier:add(held, seats)
-  elseif held == false and own then
-    message = message .. "; " .. explanation
-  end
-  return held, message, code
-end
-
 --- The result is BUSY only if the server has shown a rival, which a place notes in `was_blocked`, or that the place
 --- was lost. Until then requests have until `answered`, and silence is TIMEOUT. Neither leaves a node behind.
 ---@param seats table  of line.lua, office.lua or permits.lua; its `held_options` are for held.lua, unless
@@ -108,8 +83,13 @@ function seat.take(client, seats, deadline, stay, answered)
   local start = client.runtime:now()
   answered = answered or stay and client:answered(deadline) or deadline
   local contest = client.runtime.on_contend and client.runtime.on_contend(seats.what, client, seats, stay)
-  local held, message, code =
-    (client.runtime.earlier_holds and take_in_request or take)(client, seats, deadline, stay, answered)
+  local held, message, code = take(client, seats, deadline, stay, answered)
+  local earlier = client.runtime.earlier_holds
+  if earlier and held then
+    earlier:add(held, seats)
+  elseif earlier and held == false then
+    message = message .. earlier:explain(client, seats)
+  end
   if contest then -- see nginx/step_down.lua and cli/console/own_holds.lua
     contest.held = held or false
     if held then

@@ -76,24 +76,12 @@ local function take_again(lock, held)
   return reentry.enter(held)
 end
 
--- A hold that can be entered again, from an earlier handler of the running request: see nginx/earlier_holds.lua.
-local function earlier_hold(lock)
-  local earlier, wanted = lock._client.runtime.earlier_holds, lock._line.kind
-  local holds = earlier and earlier:find(lock._client, lock._line)
-  local has = holds and holds[1]._of.kind
-  return (has == wanted and lock._reentrant or has == "write" and wanted == "read") and holds[1]
-end
-
 local function take(lock, deadline, stay, answered)
   local task, key = lock._client.runtime:waiter("acquire").root, lock._line.full
   local held = task.holdings and holdings(task, lock._client.connection.session)[key]
     or lock._reentrant and task.main_chunk and holdings(task.main_chunk, lock._client.connection.session)[key]
   if held and not held:_is_leaving() then
     return take_again(lock, held)
-  end
-  held = earlier_hold(lock)
-  if held then
-    return reentry.enter(held)
   end
   local message, code
   held, message, code = seat.take(lock._client, lock._line, deadline, stay, answered)

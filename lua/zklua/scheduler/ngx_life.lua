@@ -14,6 +14,7 @@ ffi.cdef [[
   } zklua_ngx_cleanup;
   typedef struct {
     int64_t semaphore[4]; /* a sem_t; zeros are one that nobody has posted */
+    double request; /* the same for a main request and its subrequests, and never reused */
     bool can_jump;
     int ctx_ref; /* which ngx.ctx the request had, if it can jump */
   } zklua_ngx_life;
@@ -26,6 +27,7 @@ ffi.cdef [[
 
 local C = ffi.C
 local new_life = ffi.typeof("zklua_ngx_life")
+local life_pointer = ffi.typeof("zklua_ngx_life *")
 local number = ffi.new("int[1]")
 local cleanup_add = C[("zklua_ngx_%s_cleanup_add"):format(ngx.config.subsystem)]
 
@@ -33,6 +35,7 @@ local cleanup_add = C[("zklua_ngx_%s_cleanup_add"):format(ngx.config.subsystem)]
 local JUMP_PHASES = { rewrite = true, server_rewrite = true }
 
 local M = {}
+local requests = 0 -- how many have been numbered
 
 -- Identifies the running request's ngx.ctx. A jump resets it; an assignment to ngx.ctx does not change it.
 local function ctx_ref()
@@ -48,6 +51,13 @@ function M.here()
     error("not enough memory", 0)
   end
   cleanup.data, cleanup.handler = life, C.zklua_sem_post
+  repeat -- subrequests add to the main request's list
+    cleanup = cleanup.next
+  until cleanup == nil or cleanup.handler == C.zklua_sem_post
+  if cleanup == nil then
+    requests = requests + 1
+  end
+  life.request = cleanup == nil and requests or ffi.cast(life_pointer, cleanup.data).request
   if JUMP_PHASES[ngx.get_phase()] and ngx.ctx then -- reading ngx.ctx creates it
     life.can_jump, life.ctx_ref = true, ctx_ref()
   end
@@ -67,12 +77,6 @@ end
 ---@return boolean
 function M.moved(life)
   return M.ended(life) or life.can_jump and life.ctx_ref ~= ctx_ref()
-end
-
---- A number that changes when the running request is redirected internally, or jumps to another location.
----@return integer
-function M.location()
-  return ngx.config.subsystem == "http" and ngx.ctx and ctx_ref() or 0 -- reading ngx.ctx creates it
 end
 
 --- A number that no other request of this worker has at the same time.

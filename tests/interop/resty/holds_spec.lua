@@ -83,12 +83,48 @@ local SERVER = [[
 
   location /first { access_by_lua_block { assert(require("shared").acquire()) } try_files /none /second?$args; }
   location /second {
-    access_by_lua_block { ngx.ctx.message = select(2, require("shared").acquire(math.huge)) }
+    access_by_lua_block { ngx.ctx.message = select(2, require("shared").acquire(0)) }
     content_by_lua_block { ngx.print(ngx.ctx.message or "served") }
   }
   location /phases {
     access_by_lua_block { assert(require("shared").acquire()) }
-    content_by_lua_block { ngx.print(select(2, require("shared").acquire(math.huge)) or "served") }
+    content_by_lua_block { ngx.print(select(2, require("shared").acquire(0)) or "served") }
+  }
+  location /inner { content_by_lua_block { ngx.print(select(2, require("shared").acquire(0)) or "") } }
+  location /subrequests {
+    content_by_lua_block {
+      ngx.location.capture("/inner?" .. ngx.var.args)
+      ngx.print(ngx.location.capture("/inner?" .. ngx.var.args).body)
+    }
+  }
+  location /after_subrequest {
+    access_by_lua_block { ngx.location.capture("/inner?" .. ngx.var.args) }
+    content_by_lua_block { ngx.print(select(2, require("shared").acquire(0)) or "served") }
+  }
+  location /handed_on {
+    access_by_lua_block {
+      local held = assert(require("shared").acquire())
+      require("resty.zklua").spawn(held.release, held)
+    }
+    content_by_lua_block { ngx.print(select(2, require("shared").acquire()) or "served") }
+  }
+  location /two_threads {
+    access_by_lua_block { assert(require("shared").acquire()) }
+    content_by_lua_block {
+      local acquire = require("shared").acquire
+      for _, thread in ipairs({ ngx.thread.spawn(acquire, 0), ngx.thread.spawn(acquire, 0) }) do
+        ngx.print(select(4, ngx.thread.wait(thread)) or "inside", " ")
+      end
+    }
+  }
+  location /keeping {
+    content_by_lua_block {
+      assert(require("shared").acquire())
+      local socket = ngx.socket.tcp()
+      assert(socket:connect("127.0.0.1", ngx.var.server_port))
+      assert(socket:send("GET /inner?" .. ngx.var.args .. "\r\n"))
+      ngx.print((socket:receive("*a")))
+    }
   }
 ]]
 
@@ -173,13 +209,27 @@ describe("a hold of an nginx request #once", function()
       await_release(path)
     end)
 
-    it("is not waited for by a later handler of its request: " .. kind, function()
-      assert.matches("^BUSY: this request already holds .* before an internal redirect", (get("first", kind)))
-      assert.matches("^BUSY: this request already holds .* in the access phase", (get("phases", kind)))
+    it("is named in the BUSY of another handler of its request: " .. kind, function()
+      for location, phase in pairs({ first = "access", phases = "access", subrequests = "content",
+        after_subrequest = "content" }) do
+        assert.matches("^BUSY: .*; this request already holds .* in the " .. phase .. " phase", (get(location, kind)))
+      end
     end)
   end
 
-  for _, kind in ipairs({ "reentrant", "reader", "permit" }) do
+  it("is not named in the BUSY of another request", function()
+    assert.matches("^BUSY: [^;]*$", (get("keeping", "lock")))
+  end)
+
+  it("is waited for by a later handler, since a task may release it", function()
+    assert.equal("served", (get("handed_on", "lock")))
+  end)
+
+  it("does not admit the light threads of a later handler, even if it is reentrant", function()
+    assert.equal("BUSY BUSY ", (get("two_threads", "reentrant")))
+  end)
+
+  for _, kind in ipairs({ "reader", "permit" }) do
     it("can be acquired again by a later handler: " .. kind, function()
       for _, location in ipairs({ "first", "phases" }) do
         local body, path = get(location, kind)
