@@ -1,5 +1,6 @@
 --- A runtime: one scheduler, its tasks, its clients. `zk.*` is a facade of one, and nothing in
 --- the library is kept anywhere else, so that isolated programs can live in one Lua state.
+local callback_results = require "zklua.base.callback_results"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
@@ -338,11 +339,15 @@ function Runtime:waiter(what)
   return task
 end
 
+--- Whether the running code is inside a transaction of the host.
+function Runtime:in_transaction()
+  return self.scheduler.in_transaction ~= nil and self.scheduler.in_transaction()
+end
+
 -- Names a place where a wait is possible, but does harm: a finalizer may have interrupted the library itself.
 local function unsafe_place(self)
-  local in_transaction = self.scheduler.in_transaction
   return in_finalizer() and "a finalizer: start a task with zk.spawn"
-    or in_transaction and in_transaction() and "a transaction: commit it first"
+    or self:in_transaction() and "a transaction: commit it first"
 end
 
 --- Whether the running code can wait. Where it cannot, a call that ends a hold leaves its requests to the background.
@@ -364,10 +369,10 @@ function Runtime:must_wait(what)
   find_waiter(self, what)
 end
 
-local function end_job(scheduler, ok, ...)
-  if scheduler.in_transaction() then
+local function end_transaction(scheduler, may_stay_open, ok, ...)
+  if scheduler.in_transaction() and not (may_stay_open and ok and not callback_results.failure(...)) then
     scheduler.roll_back()
-    if ok then
+    if ok and not (may_stay_open or callback_results.message(...)) then
       error("the function returned inside a transaction, which was rolled back: commit it first", 0)
     end
   end
@@ -377,11 +382,17 @@ local function end_job(scheduler, ok, ...)
   return ...
 end
 
---- Wraps a job's function, so that the next job does not write into a transaction of the host that it leaves open.
---- That transaction is rolled back, and the job raises an error.
-function Runtime:job(fn)
+--- Wraps a program's function, to roll back a transaction of the host that it begins and leaves open. Otherwise later
+--- code would write into that transaction. A failure of the function is passed on, and a success becomes an error.
+---@param fn function
+---@param may_stay_open boolean|nil  a success keeps its transaction, since the caller runs next and can commit it
+---@return function
+function Runtime:with_rollback(fn, may_stay_open)
   return not self.scheduler.roll_back and fn or function(...)
-    return end_job(self.scheduler, xpcall(fn, tasks.keep_trace(self:current()), ...))
+    if self:in_transaction() then -- the caller's
+      return fn(...)
+    end
+    return end_transaction(self.scheduler, may_stay_open, xpcall(fn, tasks.keep_trace(self:current() or {}), ...))
   end
 end
 

@@ -2,6 +2,7 @@
 --- to read one, too: `for value in stream do`, `stream:each(fn)` and `local stream <close>`.
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
+local ignored = require "zklua.base.ignored"
 local returned = require "zklua.base.callback_results"
 
 local unpack = require("zklua.base.compat").unpack
@@ -10,6 +11,7 @@ local unpack = require("zklua.base.compat").unpack
 local ENDS = { CLOSED = true, SESSIONEXPIRED = true, CANCELLED = true, TIMEOUT = true, LOST = true }
 
 local function each(stream, fn)
+  fn = assert(ignored.find_log(stream)):with_rollback(fn)
   while true do
     local value, message, code = stream:next()
     if value == nil then

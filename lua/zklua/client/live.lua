@@ -121,6 +121,7 @@ function Live:each(fn)
   check.value(fn, "function", "fn")
   local value = self._state
   value.refresh()
+  fn = value.runtime:with_rollback(fn)
   while true do
     local seen = value.revision
     local results = { returned.of_each(self, fn(hand_out(value))) }

@@ -21,7 +21,7 @@ end
 ---@return table results_of_pcall, string|nil failure, string|nil traceback
 return function(held, fn, seconds, lease)
   local runtime = held._client.runtime
-  fn = runtime:job(fn)
+  fn = runtime:with_rollback(fn)
   local body = seconds and function() return in_time(seconds, runtime:timeout(seconds, fn, held)) end or fn
   local results = lease and running.call(held, lease.grace, body)
     or pack(pcall(runtime.scope, runtime, function() return body(held) end))

@@ -260,7 +260,7 @@ function Journal:each(name, fn, options)
   check.value(name, "string", "the first argument, reader,")
   check.value(fn, "function", "fn")
   options = check.options(options, { grace = "any" })
-  return readers.each(self, paths.named(self._readers, name, "reader"), self._client.runtime:job(fn),
+  return readers.each(self, paths.named(self._readers, name, "reader"), self._client.runtime:with_rollback(fn),
     graces.of_function(self._client, options.grace, self._grace))
 end
 

@@ -59,7 +59,7 @@ local function try(client, path, office, deadline, start_by, grace, fn)
   taken, message, code = place:wait(deadline, false)
   if taken then
     local results, lost = running.run(Held.new(client, place.node, office), grace, function(held)
-      return compute(client, path, held, deadline, client.runtime:job(fn))
+      return compute(client, path, held, deadline, client.runtime:with_rollback(fn))
     end, start_by)
     if lost and results[4] == "LOST" then
       return nil

@@ -216,7 +216,7 @@ function GROUPS.fibers()
     matches("drain is not supported", select(2, pcall(queue.each, queue, print, { drain = 1 })))
   end)
 
-  box.cfg({ log = "tarantool.log", memtx_memory = 32 * 1024 * 1024 })
+  box.cfg({ log = "tarantool.log", memtx_memory = 32 * 1024 * 1024, vinyl_memory = 32 * 1024 * 1024 })
   local space = box.schema.space.create("test")
   space:create_index("primary")
   local live = assert(c:live("/greeting"))
@@ -317,6 +317,80 @@ function GROUPS.fibers()
           same({ 1, true }, { space:count(), space:get(2) ~= nil })
         end)
     end
+  end
+
+  -- A case that runs `fn(client)` in a fiber, with a server of its own and an empty space.
+  local function isolated(name, fn)
+    it(name, function()
+      local server = zk.server()
+      space:truncate()
+      assert(join(start(zk.timeout, WAIT, fn, server:client({ on_error = tostring, log = tostring }))))
+      server:close()
+    end)
+  end
+
+  local function decline()
+    box.begin()
+    space:insert({ 1 })
+    return nil, "card declined"
+  end
+
+  isolated("keeps the message of a failure that is returned inside a transaction", function(own)
+    local queue = own:queue("/q")
+    assert(queue:put("a") and queue:each(decline, { tries = 1, wait = 0 }))
+    same({ "card declined", 0 }, { assert(queue:failed())[1].reason, space:count() })
+  end)
+
+  for name, open in pairs({
+    live = function(own) return assert(own:live("/v")) end,
+    settings = function(own) return own:settings("/v") end,
+    stream = function(own) return assert(own:watch("/v")), assert(own:set("/v", "first")) end,
+  }) do
+    isolated(name .. ":each keeps the write of the call after a failure inside a transaction", function(own)
+      local count = 0
+      assert(own:create("/v", "") and open(own):each(function()
+        count = count + 1
+        if count > 1 then return space:insert({ 2 }) end
+        zk.spawn(own.set, own, "/v", "second")
+        return decline()
+      end))
+      same({ false, 1, true }, { box.is_in_txn(), space:count(), space:get(2) ~= nil })
+    end)
+
+    isolated(name .. ":each raises after a success inside a transaction", function(own)
+      assert(own:create("/v", ""))
+      local source = open(own)
+      matches("inside a transaction", select(2, pcall(source.each, source, function() decline() end)))
+      same({ false, 0 }, { box.is_in_txn(), space:count() })
+    end)
+  end
+
+  isolated("with rolls back the transaction of a function that fails, and leaves that of another", function(own)
+    local lock = own:lock("/l")
+    matches("card declined", select(2, pcall(lock.with, lock, function() assert(decline()) end)))
+    same({ false, 0 }, { box.is_in_txn(), space:count() })
+    same({ true, nil, "card declined" }, { assert(lock:acquire()):with(decline) })
+    same({ false, 0 }, { box.is_in_txn(), space:count() })
+    assert(lock:with(function() decline() end))
+    box.commit()
+    same(1, space:count())
+  end)
+
+  local vinyl = box.schema.space.create("vinyl", { engine = "vinyl" }) -- its transactions survive a wait
+  vinyl:create_index("primary")
+  for name, run in pairs({
+    once = function(own, job) return own:once("/o", job) end,
+    with = function(own, job) return own:lock("/l"):with(function() return job() or false end) end,
+    share = function(own, job) return own:share("/s", function() return job() or "a" end) end,
+  }) do
+    isolated(name .. " leaves its caller's transaction open", function(own)
+      vinyl:truncate()
+      box.begin()
+      vinyl:insert({ 1 })
+      assert(run(own, function() vinyl:insert({ 2 }) end))
+      box.commit()
+      same(2, vinyl:count())
+    end)
   end
 end
 

@@ -89,7 +89,7 @@ function M.call(held, fn, consequence)
     return false
   end
   return judge(pcall(client.runtime.scope, client.runtime, function() -- a scope keeps the traceback
-    return client.runtime:job(fn)(held)
+    return client.runtime:with_rollback(fn)(held)
   end))
 end
 

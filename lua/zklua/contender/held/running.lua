@@ -156,7 +156,7 @@ end
 ---@param deadline number|nil
 ---@return true|nil, any, any ...
 local function run_with(held, grace, fn, deadline)
-  local results, reason = M.run(held, grace, fn, deadline)
+  local results, reason = M.run(held, grace, held._client.runtime:with_rollback(fn, true), deadline)
   if reason then
     return nil, reason, "LOST"
   elseif results.is_skipped then

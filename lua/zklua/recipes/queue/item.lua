@@ -179,7 +179,7 @@ local function finish(item, what, step)
     return item:_drop() -- logs and returns LOST
   elseif item._over or item._released or runtime:can_wait() and not item:_has_outlasted_request() then
     return step(acknowledge.conclude)
-  elseif runtime.scheduler.in_transaction and runtime.scheduler.in_transaction() then
+  elseif runtime:in_transaction() then
     runtime:must_wait(what) -- the item's work may yet be rolled back
   end
   ephemeral.untie(item._node)

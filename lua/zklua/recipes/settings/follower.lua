@@ -67,8 +67,8 @@ end
 --- fn(value, stat) with each version of `settings`, until it returns something other than nil.
 function M.follow(settings, fn)
   local client, limit = settings._client, { deadline = settings._client:never() }
-  local follower = setmetatable({ settings = settings, fn = fn, kept = settings._file and file.read(settings._file) },
-    Follower)
+  local follower = setmetatable({ settings = settings, fn = client.runtime:with_rollback(fn),
+    kept = settings._file and file.read(settings._file) }, Follower)
   if follower.kept then
     local stat, _, code = client:exists(settings._path, { timeout = PATIENCE })
     if stat == nil and AWAY[code] and not client.runtime:current():interrupted() then
