@@ -3,6 +3,7 @@
 local core = require "zklua.core"
 local escape = require "zklua.base.escape"
 local ignored = require "zklua.base.ignored"
+local is_nil = require "zklua.base.is_nil"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 
@@ -18,7 +19,8 @@ local callback_results = {}
 ---@param code any
 ---@return boolean
 local function is_answer(message, code)
-  return code == "NONODE" or code == "LOST" or type(message) == "string" and message:find(ONCE_ANSWER) ~= nil
+  return rawequal(code, "NONODE") or rawequal(code, "LOST")
+    or type(message) == "string" and message:find(ONCE_ANSWER) ~= nil
 end
 
 --- Whether `value` is a result of `zk.run`.
@@ -42,18 +44,19 @@ end
 ---@return any message, any code
 function callback_results.failure(first, ...)
   local message, code = ...
-  if first == true then -- of pcall, zk.timeout or lock:with. A dictionary of nginx succeeds with true, nil, false.
-    if message ~= nil or type(code) ~= "boolean" then
+  if rawequal(first, true) then -- of pcall, zk.timeout or lock:with
+    if not is_nil(message) or type(code) ~= "boolean" then -- a dictionary of nginx succeeds with true, nil, false
       return callback_results.failure(...)
     end
   elseif first then
     if callback_results.is_command(first) and first.code ~= 0 then
       return ("a command exited with status %s"):format(first.code)
     end
-  elseif first == nil and (message == "exit" or message == "signal") and type(code) == "number" then -- of os.execute
+  elseif first == nil and type(code) == "number" and (rawequal(message, "exit") or rawequal(message, "signal")) then
+    -- of os.execute
     return ("a command %s %d"):format(message == "exit" and "exited with status" or "was killed by signal", code)
   elseif first == nil then
-    return message == false and ONLY_FALSE or message, code
+    return rawequal(message, false) and ONLY_FALSE or message, code
   elseif not is_answer(message, code) then
     return message or select("#", ...) > 0 and ONLY_FALSE .. ", nil" or ONLY_FALSE, code -- the second is from xpcall
   end
@@ -65,7 +68,7 @@ end
 ---@return any message
 function callback_results.message(...)
   local message = callback_results.failure(...)
-  return message ~= ONLY_FALSE and message or nil
+  return not rawequal(message, ONLY_FALSE) and message or nil
 end
 
 --- Raises the `message` among the results, or else returns them.
@@ -85,7 +88,7 @@ end
 ---@param ... any
 ---@return any ...
 function callback_results.of_each(source, ...)
-  if ... ~= nil then
+  if not is_nil(...) then
     return ...
   end
   local message = callback_results.message(...)

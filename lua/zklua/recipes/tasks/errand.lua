@@ -153,15 +153,16 @@ end
 ---@param ... any
 ---@return string|nil result, string|nil why
 local function result_of(first, ...)
-  if first == true and not (... == "exit" and select(2, ...) == 0) then -- of pcall or the like, not of os.execute
-    return result_of(...)
+  local text, status = ...
+  if rawequal(first, true) and not (rawequal(text, "exit") and rawequal(status, 0)) then
+    return result_of(...) -- of pcall, zk.timeout or lock:with, but not of os.execute
   elseif type(first) == "number" and math.abs(first) >= 1e14 and math.abs(first) < 2 ^ 63 and first % 1 == 0 then
     return ("%d"):format(first) -- tostring keeps only 14 digits of a float
   elseif type(first) == "string" or type(first) == "number" then
     return tostring(first)
   elseif returned.is_command(first) then
     return result_of((first.stdout or ""):match("^.*[^\n]")) -- without its last newlines, as a shell's $(...)
-  elseif not first or first == true or io.type(first) or returned.is_write(first) then
+  elseif not first or rawequal(first, true) or io.type(first) or returned.is_write(first) then
     return ""
   end
   return nil, ("its result is a %s, which cannot be stored; return a string, such as JSON, or nothing")
@@ -240,7 +241,7 @@ local function try(self, handler)
     runtime:sleep(0) -- the signal that has stopped the command may not have been read yet
   end
   -- it had no part in that, and may not have looked
-  if runtime:current():cut_short() or cut == "LOST" or not result and worker.draining:is_set() then
+  if runtime:current():cut_short() or rawequal(cut, "LOST") or not result and worker.draining:is_set() then
     return conclude(self, "waiting", before, reason, self.progress)
   elseif result then
     return conclude(self, "done", self.tries, "", result)
