@@ -3,6 +3,7 @@
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local ignored = require "zklua.base.ignored"
+local is_nil = require "zklua.base.is_nil"
 local returned = require "zklua.base.callback_results"
 
 local unpack = require("zklua.base.compat").unpack
@@ -18,7 +19,7 @@ local function each(stream, fn)
       return nil, message, code
     end
     local results = { returned.of_each(stream, fn(value)) }
-    if results[1] ~= nil then
+    if not is_nil(results[1]) then
       return unpack(results)
     end
   end

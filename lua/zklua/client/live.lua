@@ -3,6 +3,7 @@
 local call_site = require("zklua.core").call_site
 local colon = require "zklua.base.colon"
 local fields = require "zklua.client.mirror.fields"
+local is_nil = require "zklua.base.is_nil"
 local mirrors = require "zklua.client.mirror"
 local check = require "zklua.base.check"
 local readable = require "zklua.base.readable"
@@ -125,7 +126,7 @@ function Live:each(fn)
   while true do
     local seen = value.revision
     local results = { returned.of_each(self, fn(hand_out(value))) }
-    if results[1] ~= nil then
+    if not is_nil(results[1]) then
       return unpack(results)
     end
     local ok, message, code = value:wait_change(seen, nil, self)

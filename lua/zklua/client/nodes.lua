@@ -368,7 +368,7 @@ local function set(self, path, data, options, surplus)
   end
   local connection = self.connection
   local full = full_path(self, path)
-  if type(data) ~= "string" and data ~= null then
+  if type(data) ~= "string" and not rawequal(data, null) then
     wrong("data must be a string or zk.null, not a " .. type(data))
   end
   local deadline, fail_fast, once = connection:limits(options, SET)

@@ -4,6 +4,7 @@
 --- one. So a write follows its read as closely as possible: it never waits for a connection, it is never sent twice,
 --- and the node is checked again if the caller's function has waited.
 local check = require "zklua.base.check"
+local is_nil = require "zklua.base.is_nil"
 local nodes = require "zklua.client.nodes"
 local repeatable = require "zklua.client.repeatable"
 local callback_results = require "zklua.base.callback_results"
@@ -172,7 +173,7 @@ local function attempt(self, fn, version, once)
   end
   ---@cast stat -string
   local changed, is_stale = apply(self, fn, data, stat)
-  if changed == nil then
+  if is_nil(changed) then
     return data, stat
   end
   local done, message = true, nil ---@type zklua.Stat|boolean|nil, string|nil

@@ -27,9 +27,9 @@ return function(held, fn, seconds, lease)
     or pack(pcall(runtime.scope, runtime, function() return body(held) end))
   local task, first = assert(runtime:current()), results[2]
   if not results[1] then
-    return results, tostring(first), task.trace_of == first and task.trace or nil
+    return results, tostring(first), rawequal(task.trace_of, first) and task.trace or nil
   end
   local failure, code = callback_results.failure(unpack(results, 2, results.n))
-  local is_plain = not failure or first == nil and rawequal(failure, results[3])
+  local is_plain = not failure or rawequal(first, nil) and rawequal(failure, results[3])
   return is_plain and results or pack(true, nil, failure, code), failure and tostring(failure)
 end

@@ -1,6 +1,7 @@
 --- `c:retry`: repeats a program's idempotent step after the transient errors of contender/retry.lua.
 local caller = require "zklua.base.caller"
 local check = require "zklua.base.check"
+local is_nil = require "zklua.base.is_nil"
 local pack = require "zklua.base.pack"
 local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
@@ -46,8 +47,8 @@ local function repeat_step(call, step, ...)
     local results = pack(step(...))
     message, code = call.scope.task:cut_short()
     if code then -- the step may have ignored the failure of a wait
-      return nil, results[1] == nil and results[3] == code and results[2] or message, code
-    elseif results[1] ~= nil or not is_transient(call, results[2], results[3]) then
+      return nil, is_nil(results[1]) and rawequal(results[3], code) and results[2] or message, code
+    elseif not is_nil(results[1]) or not is_transient(call, results[2], results[3]) then
       return unpack(results, 1, results.n)
     end
     call.scope.limit_message = ("%s; the last error was %s"):format(call.timed_out, tostring(results[2]))

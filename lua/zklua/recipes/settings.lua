@@ -54,9 +54,9 @@ function Settings:_judge(data)
     return data
   end
   local ok, value, why, detail = pcall(self._check, data)
-  local failure = value == true and returned.failure(value, why, detail) -- passed on by pcall or zk.timeout
+  local failure = rawequal(value, true) and returned.failure(value, why, detail) -- passed on by pcall or zk.timeout
   if ok and value and not failure then
-    return value == true and data or value
+    return rawequal(value, true) and data or value
   end
   return nil, tostring(not ok and value or failure or why or "rejected by the check function")
 end

@@ -13,6 +13,7 @@ local check = require "zklua.base.check"
 local fresh_lease = require "zklua.contender.held.fresh_lease"
 local graces = require "zklua.client.grace"
 local Held = require "zklua.contender.held"
+local is_nil = require "zklua.base.is_nil"
 local Office = require "zklua.contender.office"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -36,7 +37,7 @@ local function compute(client, path, held, deadline, fn)
   local result, message, why = fn(held)
   if held.lost:is_set() then
     return nil
-  elseif result == nil then
+  elseif is_nil(result) then
     return false, message or ("the function returned no value for %s"):format(path), why
   end
   check.value(result, "string", "the result of fn")

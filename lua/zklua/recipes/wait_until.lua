@@ -5,6 +5,7 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local ignored = require "zklua.base.ignored"
+local is_nil = require "zklua.base.is_nil"
 local pack = require "zklua.base.pack"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
@@ -112,7 +113,7 @@ local function wait(call, fn, readers)
       return unpack(reader._failure, 1, 3)
     elseif not results[1] then
       error(results[2], 0)
-    elseif results[2] or results[2] == nil and (results[3] ~= nil or results[4] ~= nil) then
+    elseif results[2] or results[2] == nil and not (is_nil(results[3]) and is_nil(results[4])) then
       return unpack(results, 2, results.n)
     elseif not reader._paths[1] then
       ignored.warn_once(client, "wait_until", "the function of c:wait_until read nothing through its argument, so no "

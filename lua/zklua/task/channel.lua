@@ -5,6 +5,7 @@
 --- finds that there is more to be had lets in the next.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local is_nil = require "zklua.base.is_nil"
 local wrong = require "zklua.base.wrong"
 
 local Channel = {}
@@ -66,7 +67,7 @@ end
 --- Waits for room, at most `timeout` seconds.
 ---@return true|nil, string|nil message, string|nil code
 function Channel:put(value, timeout)
-  if value == nil then
+  if is_nil(value) then
     wrong("value must not be nil, because take returns nil on failure")
   end
   local ok, message, code = await(self, self._left, has_room, "put", timeout)

@@ -218,7 +218,7 @@ end
 -- report, since passing an error on loses it.
 local function keep_trace(task)
   task.keep_trace = task.keep_trace or function(message)
-    if not task.trace or task.trace_of ~= message then
+    if not task.trace or not rawequal(task.trace_of, message) then
       local explain = task.runtime and task.runtime.explain
       task.trace_of, task.trace = message, traceback(explain and explain(message) or tostring(message), 2)
     end
@@ -234,7 +234,7 @@ M.keep_trace = keep_trace
 local function passed_on(message, ok, first, second)
   local words = first
   if ok then
-    words = first == nil and second
+    words = rawequal(first, nil) and second
   end
   words = message and assertion.unwrap(words)
   local from = type(words) == "string" and words:find(message, 1, true)

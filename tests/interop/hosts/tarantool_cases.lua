@@ -376,6 +376,62 @@ function GROUPS.fibers()
     same(1, space:count())
   end)
 
+  -- LuaJIT calls the __eq of a cdata whatever it is compared with, and these raise an error for other types.
+  for kind, value in pairs({ tuple = box.tuple.new({ 1 }), decimal = require("decimal").new(1) }) do
+    local function give() return value, value, value end
+    local function is_given(...) assert(rawequal(value, (select(-1, ...))), tostring((select(2, ...)))) end
+    for name, run in pairs({
+      queue = function(own)
+        local queue = own:queue("/q")
+        local JOBS = { give, function() return pcall(give) end, function() return nil, give() end,
+          function() return false, give() end, function() error(value) end }
+        assert(queue:put_all({ "1", "2", "3", "4", "5" }))
+        assert(queue:each(function(item) return JOBS[tonumber(item.data)]() end, { tries = 1, wait = 0 }))
+        same({ 0, 3 }, { queue:size(), #assert(queue:failed()) })
+      end,
+      once = function(own) is_given(own:once("/o", give)) end,
+      tasks = function(own)
+        local tasks = own:tasks("/t")
+        zk.spawn(tasks.work, tasks, { settle = 0, tries = 1, handlers = { job = function() return pcall(give) end } })
+        matches("cannot be stored", (select(2, tasks:result(assert(tasks:submit("job", ""))))))
+      end,
+      journal = function(own) is_given(own:journal("/j"):append("a") and own:journal("/j"):each("r", give)) end,
+      partition = function(own)
+        local partition = own:partition("/p", { "a" }, { settle = 0 })
+        assert(partition:each(function() return zk.spawn(partition.close, partition) and give() end))
+      end,
+      update = function(own) matches("must be a string", select(2, pcall(own.update, own, "/v", give))) end,
+      share = function(own) matches("must be a string", select(2, pcall(own.share, own, "/s", give))) end,
+      live = function(own) is_given(assert(own:live("/v")):each(give)) end,
+      settings = function(own) is_given(own:settings("/v", { check = give }):each(give)) end,
+      stream = function(own)
+        local stream = assert(own:watch("/v"))
+        is_given(own:set("/v", "a") and stream:each(give))
+      end,
+      with = function(own) is_given(own:lock("/l"):with(give)) end,
+      campaign = function(own) is_given(own:election("/e"):campaign(give)) end,
+      retry = function(own) is_given(own:retry(give)) end,
+      wait_until = function(own) is_given(own:wait_until(give)) end,
+      timeout = function() is_given(zk.timeout(WAIT, give)) end,
+      task = function() is_given(zk.spawn(give):wait()) end,
+      test = function() zk.test(give)() end,
+      channel = function()
+        local channel = zk.channel(1)
+        assert(channel:put(value) and rawequal(value, (channel:take())))
+      end,
+    }) do
+      isolated(("%s accepts a %s"):format(name, kind), function(own) run(own, assert(own:create("/v", ""))) end)
+    end
+  end
+
+  isolated("box.NULL does not end each", function(own)
+    local stream, count = own:create("/v", "") and assert(own:watch("/v")), 0
+    same(2, own:set("/v", "a") and own:set("/v", "b") and stream:each(function()
+      count = count + 1
+      return count == 2 and count or box.NULL
+    end))
+  end)
+
   local vinyl = box.schema.space.create("vinyl", { engine = "vinyl" }) -- its transactions survive a wait
   vinyl:create_index("primary")
   for name, run in pairs({

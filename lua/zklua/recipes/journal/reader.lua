@@ -5,6 +5,7 @@
 local bookkeeping = require "zklua.contender.held.final_writes"
 local closing = require "zklua.base.closing"
 local core = require "zklua.core"
+local is_nil = require "zklua.base.is_nil"
 local pack = require "zklua.base.pack"
 local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.callback_results"
@@ -67,7 +68,7 @@ function Reader:take(entries)
     end
     returned.raise_failure(unpack(results, 1, results.n))
     self.number = number
-    if results[1] ~= nil then
+    if not is_nil(results[1]) then
       return results
     elseif core.now() >= self.saved_at + SAVED then
       local ok
@@ -142,7 +143,7 @@ function M.each(journal, path, fn, grace)
     if ok then
       ok, message, code = client:lock(path, { container = false, grace = grace }):with(FOREVER, function(held)
         local results = follow(journal, path, fn, held)
-        ended = results[1] ~= nil and results
+        ended = not is_nil(results[1]) and results
         return results[2], results[3]
       end)
     end

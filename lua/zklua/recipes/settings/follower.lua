@@ -4,6 +4,7 @@
 --- begun with is not given again when it turns out to be the present version.
 local closing = require "zklua.base.closing"
 local file = require "zklua.base.file"
+local is_nil = require "zklua.base.is_nil"
 local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.callback_results"
 
@@ -23,7 +24,7 @@ end
 -- The value of a version, or of the file without a `stat`; nil when it is not fit.
 function Follower:value_of(data, stat)
   local value, why = self.settings:_judge(data)
-  if value == nil then
+  if is_nil(value) then
     self:warn("BADDATA: ignoring %s of settings %s: %s",
       stat and "version " .. stat.version or "the file", self.settings._path, why)
   end
@@ -51,14 +52,14 @@ function Follower:take(data, stat)
   if stat and data ~= self.from_file then
     value = self:value_of(data, stat)
   end
-  if value == nil and self.kept and not self.begun then
+  if is_nil(value) and self.kept and not self.begun then
     data, stat, self.from_file = self.kept, nil, self.kept
     value = self:value_of(data)
-    self.kept = value ~= nil and data or nil
-  elseif value ~= nil then
+    self.kept = not is_nil(value) and data or nil
+  elseif not is_nil(value) then
     self.from_file = nil
   end
-  if value ~= nil then
+  if not is_nil(value) then
     self.begun = true
     return self:keep(data, self.fn(value, stat))
   end
@@ -73,7 +74,7 @@ function M.follow(settings, fn)
     local stat, _, code = client:exists(settings._path, { timeout = PATIENCE })
     if stat == nil and AWAY[code] and not client.runtime:current():interrupted() then
       local results = { follower:take() }
-      if results[1] ~= nil then
+      if not is_nil(results[1]) then
         return unpack(results)
       end
     end
