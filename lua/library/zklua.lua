@@ -228,8 +228,8 @@ local zk = {}
 ---
 --- ### os.execute on LuaJIT
 ---
---- If LuaJIT was built without Lua 5.2 compatibility, `os.execute` returns only a number, which is a success. Write
---- `return os.execute(command) == 0` there.
+--- In Tarantool, and in any LuaJIT that was built without Lua 5.2 compatibility, such as Debian's `luajit`,
+--- `os.execute` returns only a number. Any number is a success, so write `return os.execute(command) == 0` there.
 
 -- Glossary ------------------------------------------------------------------------------------
 
