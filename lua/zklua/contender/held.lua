@@ -345,6 +345,10 @@ function Held:_drop()
     return true
   end
   self:_end()
+  if self:_has_outlasted_request() then -- during a wait, the request's other holds could be lost
+    ephemeral.sweep(self._client, self._node)
+    return true
+  end
   return ephemeral.remove(self._client, self._node)
 end
 

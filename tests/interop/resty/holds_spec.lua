@@ -246,6 +246,10 @@ describe("a hold of an nginx request #once", function()
         assert.equal("true", server:logs(path .. ": (%a+)"))
         await_release(path)
       end
+      for _ = 1, 50 do -- zklua's look for ended requests must not come between the releases of its parts
+        local _, path = get("finished", "multilock", how .. "_release")
+        assert.equal("true", server:logs(path .. ": (%a+)"))
+      end
       for method, dead_letters in pairs({ done = 0, fail = 1 }) do
         local _, path = get("finished", "item", how .. "_" .. method)
         assert.equal("true", server:logs(path .. ": (%a+)"))
