@@ -386,7 +386,7 @@ function Held:_lose_because(reason)
     name = "cut-short-is-done", trial = "tasks",
     what = "a task that was interrupted for reassignment counts as done",
     { file = "lua/zklua/recipes/tasks/errand.lua",
-      from = 'if runtime:current():cut_short() or cut == "LOST"', to = 'if cut == "LOST"' },
+      from = 'if runtime:current():cut_short() or rawequal(cut, "LOST")', to = 'if cut == "LOST"' },
   },
   {
     name = "moved-task-counts", trial = "tasks",

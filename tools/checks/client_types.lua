@@ -123,10 +123,14 @@ function Runtime:postpones(fn, ...) end
 ---@param what string
 function Runtime:must_wait(what) end
 
+---@return boolean
+function Runtime:in_transaction() end
+
 ---@generic F: function
 ---@param fn F
+---@param may_stay_open boolean|nil
 ---@return F
-function Runtime:job(fn) end
+function Runtime:with_rollback(fn, may_stay_open) end
 
 ---@return zklua.Lease[]
 function Runtime:leases() end
@@ -415,6 +419,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field runtime zklua.Runtime
 ---@field background boolean|nil  it does not keep the program alive
 ---@field is_hosts boolean|nil  the host has created its coroutine
+---@field visitor table|nil  of that coroutine, in nginx
 ---@field ended boolean
 ---@field waiters zklua.Task[]|nil  that wait for its end
 ---@field group { owner: zklua.Task, is_one_job: boolean|nil }|nil

@@ -51,6 +51,7 @@
 ---@field _is_leaving fun(self: zklua.Held): boolean
 ---@field _orphan fun(self: zklua.Held)
 ---@field _check_request fun(self: zklua.Held)
+---@field _has_outlasted_request fun(self: zklua.Held): boolean
 ---@field _drop fun(self: zklua.Held)
 ---@field _gone fun(self: zklua.Held): nil, string, string
 

@@ -184,7 +184,7 @@ local function attempt(self, fn, version, once)
     message, code = select(2, client.runtime:sleep(deadline - client.runtime:now()))
     return client.connection:failed(code or "TIMEOUT", message, "get", path)
   elseif done then
-    done, message, code = self:write(changed, stat, once)
+    done, message, code = self:write(changed --[[@as string]], stat, once)
   end
   if done then
     return changed, done

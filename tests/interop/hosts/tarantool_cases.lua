@@ -347,10 +347,10 @@ function GROUPS.fibers()
     stream = function(own) return assert(own:watch("/v")), assert(own:set("/v", "first")) end,
   }) do
     isolated(name .. ":each keeps the write of the call after a failure inside a transaction", function(own)
-      local count = 0
+      local calls = 0
       assert(own:create("/v", "") and open(own):each(function()
-        count = count + 1
-        if count > 1 then return space:insert({ 2 }) end
+        calls = calls + 1
+        if calls > 1 then return space:insert({ 2 }) end
         zk.spawn(own.set, own, "/v", "second")
         return decline()
       end))
@@ -383,10 +383,10 @@ function GROUPS.fibers()
     for name, run in pairs({
       queue = function(own)
         local queue = own:queue("/q")
-        local JOBS = { give, function() return pcall(give) end, function() return nil, give() end,
+        local ENDINGS = { give, function() return pcall(give) end, function() return nil, give() end,
           function() return false, give() end, function() error(value) end }
         assert(queue:put_all({ "1", "2", "3", "4", "5" }))
-        assert(queue:each(function(item) return JOBS[tonumber(item.data)]() end, { tries = 1, wait = 0 }))
+        assert(queue:each(function(item) return ENDINGS[tonumber(item.data)]() end, { tries = 1, wait = 0 }))
         same({ 0, 3 }, { queue:size(), #assert(queue:failed()) })
       end,
       once = function(own) is_given(own:once("/o", give)) end,
@@ -425,10 +425,10 @@ function GROUPS.fibers()
   end
 
   isolated("box.NULL does not end each", function(own)
-    local stream, count = own:create("/v", "") and assert(own:watch("/v")), 0
+    local stream, calls = own:create("/v", "") and assert(own:watch("/v")), 0
     same(2, own:set("/v", "a") and own:set("/v", "b") and stream:each(function()
-      count = count + 1
-      return count == 2 and count or box.NULL
+      calls = calls + 1
+      return calls == 2 and calls or box.NULL
     end))
   end)
 

@@ -153,8 +153,8 @@ end
 ---@param ... any
 ---@return string|nil result, string|nil why
 local function result_of(first, ...)
-  local text, status = ...
-  if rawequal(first, true) and not (rawequal(text, "exit") and rawequal(status, 0)) then
+  local second, third = ...
+  if rawequal(first, true) and not (rawequal(second, "exit") and rawequal(third, 0)) then
     return result_of(...) -- of pcall, zk.timeout or lock:with, but not of os.execute
   elseif type(first) == "number" and math.abs(first) >= 1e14 and math.abs(first) < 2 ^ 63 and first % 1 == 0 then
     return ("%d"):format(first) -- tostring keeps only 14 digits of a float
