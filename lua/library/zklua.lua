@@ -229,7 +229,7 @@ local zk = {}
 --- ### os.execute on LuaJIT
 ---
 --- In Tarantool, and in any LuaJIT that was built without Lua 5.2 compatibility, such as Debian's `luajit`,
---- `os.execute` returns only a number. Any number is a success, so write `return os.execute(command) == 0` there.
+--- `os.execute` returns only a number. Any number is a success, so write `assert(os.execute(command) == 0)` there.
 
 -- Glossary ------------------------------------------------------------------------------------
 

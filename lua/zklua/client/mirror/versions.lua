@@ -56,8 +56,8 @@ function M.hold(self, version, site, line, callers, outer)
     if self.poll_line and (self.callers == callers or self.callers == outer) then
       polling[-self.poll_line] = true
     end
-    if line and (site == self.site or -line == self.site) and not self.is_recorded then
-      site = polling[-line] and -line or self.site
+    if site and line and (site == self.site or -line == self.site) and not self.is_recorded then
+      site = polling[-line] and -line or site
       polling[site] = polling[site] and PAUSED
     end
     self.site, self.polled, self.epoch = false, false, self.epoch + 1
