@@ -50,7 +50,8 @@ local PRELUDE = [[
 function holder.start(servers, body, how)
   how = how or {}
   local path = apache.fresh_path("holder")
-  local code = PRELUDE:format(path, holder.TIMEOUT, how.options or "", servers, holder.LONG, program.zklua())
+  local code = PRELUDE:format(path, holder.TIMEOUT, how.options or "", servers, holder.LONG,
+    "'" .. program.zklua() .. "'")
     .. body
   local env = { LUA_PATH = package.path, LUA_CPATH = package.cpath }
   for name, value in pairs(how.env or {}) do
