@@ -227,6 +227,7 @@ function Runtime.warn_now(runtime, message) end
 ---@field before_close fun(timeout: number)|nil
 ---@field after_close fun(deadline: number)|nil
 ---@field containers zklua.Containers|nil
+---@field promised table  of tasks; see base/handlers.lua
 ---@field persistent table<string, true>
 ---@field note_persistent fun(self: zklua.Connection, path: string)
 ---@field counter_writers table<string, zklua.counter.Writer>|nil

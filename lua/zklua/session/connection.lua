@@ -82,6 +82,7 @@ function M.new(runtime, options)
     ephemerals = {}, -- path -> whether the program has created it, rather than a recipe for its own use
     ephemeral_count = 0,
     persistent = {}, persistent_bytes = 0, -- see note_persistent
+    promised = handlers.new(), -- tasks whose writes a caller takes for done; see contender/held/final_writes.lua
     recreated = {}, -- the paths of members' nodes, which the next session gets too
     check_at = runtime.scheduler.refresher and 0 or math.huge, -- see after_idle.lua; only luv's loop can be absent
     settling = nil, -- the wake-up events of the calls that wait there
@@ -547,17 +548,24 @@ function Connection:close(timeout)
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
   if self.runtime:postpones(self.close, self, timeout) then
     return true
+  elseif not self.runtime:can_wait() and not self.promised:empty() then
+    return self.runtime:spawn(self.close, self, timeout) ~= nil
   elseif not self.runtime:can_wait() then
     self.runtime:spawn(function() await_end(self, self.runtime:current()) end) -- it keeps the loop running
     self:close_soon(timeout)
     return true
   end
   local task = self.runtime:waiter("close")
-  local before_close = self.before_close -- set by contender/parents.lua
-  if before_close then
-    self.before_close = nil
+  local before_close, promised = self.before_close, self.promised -- the first is set by contender/parents.lua
+  if before_close or not promised:empty() then
+    self.before_close, self.promised = nil, handlers.new()
     local deadline = self.runtime:now() + timeout
-    before_close(timeout / 2)
+    for writer in promised:each() do
+      self.runtime:shield(writer.wait, writer, math.max(0, deadline - timeout / 2 - self.runtime:now()))
+    end
+    if before_close then
+      before_close(math.max(0, deadline - timeout / 2 - self.runtime:now()))
+    end
     return self:close(math.max(0, deadline - self.runtime:now()))
   end
   self.runtime:notice_stall() -- it is this session that has starved

@@ -39,7 +39,7 @@ local function wait(scope, held, leases, task, limit)
 end
 
 --- Returns the results of `fn(...)`; or nil, message and TIMEOUT, CANCELLED or LOST if it continues in the background.
---- A caller that cannot wait gets true at once.
+--- A caller that cannot wait gets true at once, and closing the client then waits for the requests.
 ---@param held zklua.Held
 ---@param limit number|zklua.Flag|nil  seconds to wait, or a flag that ends the wait; default: no limit
 ---@param fn function  must return when the hold's session ends
@@ -53,6 +53,7 @@ return function(held, limit, fn, ...)
     return dropped(held, pcall(fn, ...))
   end, ...)
   if not leases then
+    task:on_end(held._client.connection.promised:add(task))
     return true
   end
   local _, has_ended, ok, result, message, code = runtime:shield(runtime.scope, runtime, wait, held, leases, task,

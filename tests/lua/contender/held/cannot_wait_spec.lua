@@ -57,6 +57,21 @@ describe("a call that ends a hold", function()
     assert.same({ true, false }, { inside, outside })
   end)
 
+  it("completes an acknowledgement before the client is closed", patience.test(function()
+    local server = zk.server()
+    for _, close in ipairs({ function(fn) fn() end, endings.PLACES.gsub }) do
+      local c = server:client()
+      assert(c:queue("/q"):put("a"))
+      local item = assert(c:queue("/q"):take())
+      endings.PLACES.gsub(function() assert(item:done()) end)
+      close(function() c:close() end)
+      while c:state() ~= "closed" do
+        zk.sleep(0.005)
+      end
+      assert.same({}, server:client():children("/q"))
+    end
+  end))
+
   it("logs a refusal that comes in the background", patience.test(function()
     local logged = zk.channel()
     local c = zk.server():client({ log = function(level, text) return level == "warning" and logged:put(text) end })
