@@ -303,8 +303,8 @@ local function send_create(self, path, full, data, options, acl, mode, ttl, dead
   if not code then
     if mode == MODES.ephemeral or mode == MODES.ephemeral_sequential then
       connection:note_created(real, once ~= by_caller)
-    elseif mode == MODES.plain and (data == nil or data == "" or data == null) then
-      connection:note_persistent(full)
+    elseif (mode == MODES.plain or mode == MODES.sequential and once ~= by_caller) and size_of(data) == 0 then
+      connection:note_persistent(real)
     end
     if type(stat) == "number" then
       stat = created.stat({ "create", full, core_data(data), acl, mode }, session.id,

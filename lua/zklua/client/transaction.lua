@@ -88,7 +88,7 @@ function Transaction:without_stats()
   return self
 end
 
-local EPHEMERAL, EPHEMERAL_SEQUENTIAL = 1, 3
+local PERSISTENT, EPHEMERAL, SEQUENTIAL, EPHEMERAL_SEQUENTIAL = 0, 1, 2, 3
 
 -- What failed, counted as the program counts.
 local function explain(self, code, failed_at)
@@ -116,6 +116,8 @@ local function note(self, results, is_programs)
     if kind == "create" then
       if mode == EPHEMERAL or mode == EPHEMERAL_SEQUENTIAL then
         connection:note_created(results[i].path, is_programs)
+      elseif is_programs and (mode == PERSISTENT or mode == SEQUENTIAL) and (operation[3] or "") == "" then
+        connection:note_persistent(results[i].path)
       end
       results[i].path = watches.relative(results[i].path, self.client.prefix)
     elseif kind == "delete" then

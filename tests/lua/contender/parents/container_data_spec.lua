@@ -66,6 +66,16 @@ describe("data in a recipe's path", function()
     end
   end)
 
+  it("is accepted in a node that the program has created in a transaction, or with a number", function()
+    local c = us:client()
+    assert(c:transaction():create("/a", ""):create("/a/items", ""):commit())
+    assert(assert(c:lock("/l"):acquire()):create("/b", ""))
+    for _, path in ipairs({ "/a", "/b", (assert(c:create("/c-", "", { sequential = true }))) }) do
+      assert(c:lock(path):with(function() end))
+      assert(c:lock(path):with(function() assert(c:set(path, "100")) end))
+    end
+  end)
+
   it("is refused under a lock that is held while many other paths are locked #heavy", function()
     local c = us:client()
     local held = assert(c:lock("/accounts/ann"):acquire())
