@@ -1264,7 +1264,8 @@ function Channel:close() end
 ---   wait. Use `zk.run` for a command that must stop.
 --- * Without `max_block`, the client sends its pending requests before the command, and reads its input afterwards. So
 ---   `held:valid()` shows that the hold's node was deleted, and caches can change. Each step may wait up to 0.25 s for
----   the answer to a heartbeat. Where nothing can wait, all this is left until the program waits.
+---   the answer to a heartbeat. Where nothing can wait, and in a loop over a cache's results, all this is left until
+---   the program waits.
 --- * Without `max_block`, the thread takes over when a fifth of the session timeout is left of the *lease*, or a
 ---   sixteenth before a function's `grace` begins. With a standalone server and no `grace`, that is after 70% to 80% of
 ---   the session timeout. In an ensemble, a function's lease ends earlier.
@@ -2665,8 +2666,8 @@ function Stream:close() end
 --- A line that polls gets the newest version, and so do its task's next reads. A line polls in these cases:
 ---
 --- * It first ran before the program had read any data.
---- * It reads the version twice with a wait in between, or four times, without a read of the data. For `revision`, the
----   first of the two reads may be on another line.
+--- * It reads the version twice with a wait in between, or four times, without a read of the data. In a program's first
+---   check of `revision`, the earlier read may be on another line.
 --- * It reads a live value's version before the data, in each round of a loop.
 ---
 --- A loop that retries a write must therefore read the data again, as `c:update` does. Each caller of a function that

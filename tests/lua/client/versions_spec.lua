@@ -157,6 +157,29 @@ describe("in a program that waits,", function()
     assert.same({ seen[1] + 1, seen[2] + 1 }, { live.revision, cache.revision })
   end)
 
+  it("a revision in a log line does not make a loop record a change that it has not read", function()
+    local applied, data
+    for round = 1, 4 do
+      if live.revision ~= applied then
+        data = live.data
+        assert(live.revision)
+        if round < 4 then
+          change()
+        end
+        applied = live.revision
+      end
+      assert(zk.pause())
+    end
+    assert.equal("3", data)
+  end)
+
+  it("revisions in log lines do not make a conditional write lose an update", function()
+    local new = live.data .. live.revision
+    change()
+    assert(live.revision)
+    assert.equal("BADVERSION", (select(3, c:set("/versions/a", new, { version = live.stat.version }))))
+  end)
+
   it("cache.revision is not newer than a change while later ones are unread", function()
     assert(cache:ready())
     local changes = cache:changes()

@@ -6,8 +6,11 @@
 --- * if it first ran before the program had read any data;
 --- * once it has run twice in a row with a wait in between, or POLLS times, with no read of the data in between.
 ---
---- A revision is of no use to a write, so a task's second read of it polls if a wait, and no read of data, lies
---- between. Until the next read of data, the task that has polled gets that version on its other lines too.
+--- Until the next read of data, the task that has polled gets that version on its other lines too.
+---
+--- A program that reads the data, records the revision and then checks it would miss its first change. So a task's
+--- second read of the revision polls if a wait lies between, unless another line has come before the data. That moves
+--- no stat.
 ---
 --- Each caller of a function counts separately, until that function polls and then reads the data itself. If one line
 --- does both, its next version may be the one that it records. So it pauses until it has read that one and waited.
@@ -21,6 +24,7 @@ local PAUSED = -1
 ---@field held any  the version of the last read of data; false before any data is read
 ---@field polled any  the version of a later poll, or false
 ---@field poller thread|nil  that has polled
+---@field moves_stat boolean|nil  that poll also counts for the stat
 ---@field site integer|false  of the last read, if that was of the version. A line without its callers is negative
 ---@field runtime zklua.Runtime
 ---@field polling table<integer, boolean|integer>  by site; in a pause PAUSED, and then the `wait_count` of its read
@@ -30,7 +34,9 @@ local PAUSED = -1
 ---@field wait_count integer  of the runtime, at the last read of the version
 ---@field reader thread|nil  that has made it
 ---@field callers integer|nil  of the function that has made it
----@field poll_line integer|false|nil  the line of its first read since a wait, if that polled
+---@field first_line integer|nil  of its first read since a wait
+---@field first_polls boolean|nil  that read has polled
+---@field lead integer|false|nil  the `first_line` that came before the data; false if in another function
 ---@field is_recorded boolean|nil  its last line has read the revision twice
 
 local M = {}
@@ -53,8 +59,9 @@ function M.hold(self, version, site, line, callers, outer)
   self.held = version
   if self.site then
     local polling = self.polling
-    if self.poll_line and (self.callers == callers or self.callers == outer) then
-      polling[-self.poll_line] = true
+    self.lead = (self.callers == callers or self.callers == outer) and self.first_line
+    if self.lead and self.first_polls then
+      polling[-self.lead] = true
     end
     if site and line and (site == self.site or -line == self.site) and not self.is_recorded then
       site = polling[-line] and -line or site
@@ -86,17 +93,19 @@ function M.read(self, newest, is_revision, is_poll, site, line, callers)
       or state == PAUSED and wait_count or state and (state ~= wait_count or state)
     polling[site] = state
   end
-  is_poll = is_poll or state == true or is_revision and has_waited and last_site ~= false and reader == self.reader
+  local moves_stat = is_poll or state == true
+  local is_second = has_waited and last_site ~= false and reader == self.reader
+  is_poll = moves_stat or is_revision and is_second and (self.lead == nil or self.lead == line)
   if has_waited or not last_site or callers ~= self.callers then
-    self.callers, self.poll_line = callers, is_poll and line
+    self.callers, self.first_line, self.first_polls = callers, line, is_poll
   end
   self.is_recorded = is_revision and site == last_site and not has_waited
   self.site, self.wait_count, self.reader = site, wait_count, reader
   if is_poll then
-    self.polled, self.poller = newest, reader
+    self.polled, self.poller, self.moves_stat = newest, reader, moves_stat
     return newest
   end
-  return self.poller == reader and self.polled or self.held
+  return self.poller == reader and (is_revision or self.moves_stat) and self.polled or self.held
 end
 
 return M
