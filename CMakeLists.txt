@@ -1,5 +1,5 @@
 # zklua: core archive, Lua modules for Lua 5.4 and LuaJIT, the zklua executable, tests.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 # project() gives CMAKE_C_FLAGS_RELEASE a default, which cmake/build_type.cmake must tell from the user's value.
 get_property(release_flags_help CACHE CMAKE_C_FLAGS_RELEASE PROPERTY HELPSTRING)
 if(release_flags_help MATCHES "on the command line")
@@ -7,7 +7,11 @@ if(release_flags_help MATCHES "on the command line")
 endif()
 project(zklua VERSION 2.0.0 LANGUAGES C)
 
-set(CMAKE_C_STANDARD 11)
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "zklua needs GCC 16 or later, but ${CMAKE_C_COMPILER} is GCC ${CMAKE_C_COMPILER_VERSION}. "
+    "Install it (see docs/getting-started/install.md) or name it in CC, and delete ${CMAKE_BINARY_DIR}.")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -54,7 +58,7 @@ include(cmake/linker.cmake)
 include(cmake/sources.cmake)
 
 add_library(zklua_options INTERFACE)
-# Strict aliasing: GCC 12 takes the head of a list for unchanged in a loop that takes elements off.
+# Strict aliasing: GCC can take the head of a list for unchanged in a loop that takes elements off.
 target_compile_options(zklua_options INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow -fno-strict-aliasing
   -ffunction-sections -fdata-sections

@@ -1,6 +1,5 @@
 # CPack runs this after it has staged the files. It makes each package depend on the C library that its programs and
 # shared libraries need: the newest glibc symbol version that they use, which is often older than the build's glibc.
-cmake_policy(SET CMP0009 NEW) # do not follow links
 foreach(component ${CPACK_COMPONENTS_ALL})
   string(REGEX REPLACE "[][*?]" "[\\0]" staged "${CPACK_TEMPORARY_DIRECTORY}/${component}") # escaped for the glob
   file(GLOB_RECURSE files ${staged}/zklua ${staged}/*.so.* ${staged}/core.so)

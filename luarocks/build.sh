@@ -8,7 +8,12 @@ out=build.luarocks
 module=$out/lib/zklua/core.so
 LDFLAGS=${ROCK_LDFLAGS:-${LDFLAGS-}} # a LuaRocks variable, or else the environment
 
-# Reports an unsupported Lua once, before anything is compiled.
+# Reports an unsupported compiler or Lua once, before anything is compiled.
+$CC -E - >/dev/null <<'END'
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 16
+#error "zklua needs GCC 16 or later: give luarocks that compiler, such as CC=gcc-16"
+#endif
+END
 $CC -E -I"$LUA_INCDIR" src/lua/compat.h >/dev/null
 
 # shellcheck source=luarocks/openssl.sh
@@ -26,7 +31,7 @@ done | sort -u | xargs mkdir -p
 
 echo "Compiling zklua $version for the Lua in $LUA_INCDIR"
 echo "$sources" | xargs -P "$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1)" -I @source@ \
-    $CC -std=c11 -fPIC -fno-strict-aliasing -fvisibility=hidden -fstack-protector-strong \
+    $CC -std=c23 -fPIC -fno-strict-aliasing -fvisibility=hidden -fstack-protector-strong \
     -ffunction-sections -fdata-sections -DNDEBUG -DZKLUA_VERSION="\"$version\"" \
     -Isrc -Isrc/include -I"$LUA_INCDIR" -I"$CRYPTO_INCDIR" -I"$DEFLATE_INCDIR" $CFLAGS \
     -c @source@ -o $out/objects/@source@.o

@@ -65,7 +65,7 @@ describe("the README #slow #once", function()
 
   it("has commands that work in one shell of a new account, where zklua is not on PATH", function()
     local home = place.root
-    assert(os.execute(("mkdir '%s/fake'"):format(home)))
+    assert(os.execute(("mkdir '%s/fake' && ln -s $(command -v cc) $(command -v cmake) '%s/fake'"):format(home, home)))
     files.write(home .. "/fake/id", "#!/bin/sh\necho 1000\n") -- for root, tools/run links into /usr/local/bin
     assert(uv.fs_chmod(home .. "/fake/id", tonumber("755", 8)))
     files.write(home .. "/job.lua", check.blocks("README.md", README)[1].code)

@@ -38,6 +38,15 @@ describe("CMake #once", function()
     assert.matches("the tests need the zklua executable", result.stdout, 1, true)
   end)
 
+  it("refuses a GCC older than 16, and so does the rock's build", function()
+    files.write(folder .. "/cc", '#!/bin/sh\nexec cc -U__GNUC__ -D__GNUC__=15 "$@"\n')
+    for _, command in ipairs({ 'cmake -S "$1" -B build', 'sh "$1/luarocks/build.sh" 0' }) do
+      local result = sh("chmod +x cc; CC=$PWD/cc " .. command, root)
+      assert.equal(1, result.code)
+      assert.matches("zklua needs GCC 16 or later", result.stdout, 1, true)
+    end
+  end)
+
   it("gives tools/run a target without -Werror and test code, and keeps -Werror for developers", function()
     local function commands(options)
       return succeeds('cmake -S "$1" -B "$PWD/build" $2; ninja -C build -t commands zklua_product; rm -r build',
@@ -187,7 +196,7 @@ describe("CMake #once", function()
 
   it("names the packages after the architecture that the compiler builds for", function()
     local settings = succeeds([[
-      cmake -S "$1" -B build -DZKLUA_C_LIBRARY_ONLY=ON -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER=clang \
+      cmake -S "$1" -B build -DZKLUA_C_LIBRARY_ONLY=ON -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER=clang-22 \
         -DCMAKE_C_COMPILER_TARGET=aarch64-linux-gnu -DCMAKE_TRY_COMPILE_TARGET_TYPE=STATIC_LIBRARY
       cat build/CPackConfig.cmake]], root)
     assert.matches('CPACK_DEBIAN_PACKAGE_ARCHITECTURE "arm64"', settings, 1, true)

@@ -50,7 +50,7 @@ describe("Lua 5.5 #once", function()
       folder = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-lua55-XXXXXX"))
       if HAS_LUA then
         succeed(([[cp -R lua luarocks src *.rockspec '%s'; cd '%s'
-          env -i HOME="$PWD" PATH='%s':/usr/bin:/bin luarocks --lua-version=5.5 --tree=tree make CC=cc \
+          env -i HOME="$PWD" PATH='%s':/usr/bin:/bin luarocks --lua-version=5.5 --tree=tree make CC="$(command -v cc)" \
             CFLAGS='-O0 -Werror=implicit-function-declaration']]):format(folder, folder, BIN))
       end
     end)

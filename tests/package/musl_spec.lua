@@ -39,7 +39,7 @@ describe("on musl #once", function()
       files=$(grep -rlE '^#define _(GNU|DEFAULT)_SOURCE' "$root/src/main" "$root/src/store" "$root/src/uv") &&
       llhttp=$(grep -oE -- '-isystem [^ ]*llhttp[^ ]*' ']] .. program.build() .. [[/compile_commands.json' | head -1) &&
       { [ -n "$llhttp" ] || cp /usr/include/llhttp.h include; } &&
-      musl-gcc -std=c11 -fsyntax-only -Wall -Werror -isystem include $llhttp -I"$root/src" -I"$root/src/include" \
-        -DZKLUA_VERSION='""' -DZKLUA_BUILT='""' -DZKLUA_PACKAGES= $files]]))
+      REALGCC=cc musl-gcc -std=c23 -fsyntax-only -Wall -Werror -isystem include $llhttp -I"$root/src" \
+        -I"$root/src/include" -DZKLUA_VERSION='""' -DZKLUA_BUILT='""' -DZKLUA_PACKAGES= $files]]))
   end)
 end)

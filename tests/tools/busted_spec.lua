@@ -20,7 +20,7 @@ describe("busted", function()
   before_each(function()
     tree = new_tree()
     tree:write("CMakeLists.txt", [[
-      cmake_minimum_required(VERSION 3.22)
+      cmake_minimum_required(VERSION 4.4)
       project(small NONE)
       add_custom_target(product ALL touch zklua)
       add_custom_target(testing mkdir -p lua5.4 COMMAND touch lua5.4/zklua_testing.so)]])

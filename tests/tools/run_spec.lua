@@ -9,6 +9,7 @@ describe("tools/run #once", function()
     bin = home .. "/.local/bin"
     assert(os.execute(("mkdir '%s/tools' && printf '#!/bin/sh\\necho 1000\\n' >'%s/tools/id' "
       .. "&& chmod +x '%s/tools/id'"):format(home, home, home)))
+    assert(os.execute(("ln -s $(command -v cc) $(command -v cmake) '%s/tools'"):format(home)))
   end)
 
   after_each(function()

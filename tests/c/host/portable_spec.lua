@@ -33,7 +33,7 @@ describe("the POSIX fallbacks #once", function()
         [ $source = src/host/portable.c ] || [ ${source%/*} = src/process ] ||
           find "$build/CMakeFiles/zklua_binding.dir" "$build/CMakeFiles/zklua_platform.dir" -path "*/$source.o"
       done >"$place/objects"
-      cc -std=c11 -Wall -Wextra -Wpedantic -Wconversion -Werror -DZKLUA_PORTABLE -Isrc -Isrc/include -fPIC -shared \
+      cc -std=c23 -Wall -Wextra -Wpedantic -Wconversion -Werror -DZKLUA_PORTABLE -Isrc -Isrc/include -fPIC -shared \
         src/host/portable.c src/process/*.c @"$place/objects" "$build/libzklua_core.a" -o "$place/zklua/core.so" \
         $(sed -nE 's/^ZKLUA_LIBRARY_(crypto|deflate):FILEPATH=//p' "$build/CMakeCache.txt") \
         -Wl,-z,nodelete -Wl,--exclude-libs,ALL]])

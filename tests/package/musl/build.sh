@@ -4,6 +4,7 @@
 # tools/build_musl builds those from source instead, which takes too long for every test run.
 set -eu
 root=$1 build=$2
+export REALGCC=cc # musl-gcc would run Debian's GCC
 library() { sed -n "s/^ZKLUA_LIBRARY_$1:FILEPATH=//p" "$build/CMakeCache.txt"; }
 
 # musl-gcc does not search /usr/include.
@@ -37,5 +38,5 @@ sources=$(cd "$root" && find $folders -name '*.c')
 set --
 for source in $sources; do set -- "$@" "$root/$source"; done
 mkdir zklua
-musl-gcc -std=c11 -Wall -Werror -fPIC -shared -DZKLUA_VERSION='"0"' -isystem include -I"$root/src" -I"$root/src/include" \
+musl-gcc -std=c23 -Wall -Werror -fPIC -shared -DZKLUA_VERSION='"0"' -isystem include -I"$root/src" -I"$root/src/include" \
     "$@" lib/core.a "$(library crypto)" "$(library deflate)" -Wl,--exclude-libs,ALL -Wl,-S -o zklua/core.so

@@ -11,6 +11,7 @@ cp tools/share_check.lua tests/package/portability/{share.sh,nginx_lua.sh,nginx.
 MUSL=/var/cache/tester/musl OPENSSL4=/var/cache/tester/openssl4
 CMAKE_OPTIONS=(-DCMAKE_BUILD_TYPE=None -DCMAKE_INSTALL_PREFIX="$HOME/.local")
 export CC=cc CMAKE_GENERATOR=Ninja
+export REALGCC=cc # musl-gcc would run Debian's GCC
 [ "$platform" != musl ] || CC=musl-gcc
 [ "$platform" != openssl4 ] || CMAKE_OPTIONS+=(-DCMAKE_PREFIX_PATH="$OPENSSL4" -DCMAKE_C_FLAGS=-Werror)
 

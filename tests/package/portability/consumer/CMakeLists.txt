@@ -1,5 +1,5 @@
 # Another project that uses libzklua: through FetchContent if ZKLUA_SOURCE is set, otherwise through find_package.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(consumer C)
 
 if(ZKLUA_SOURCE)
