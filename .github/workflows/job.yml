@@ -20,16 +20,19 @@ jobs:
       options: --privileged --init
     timeout-minutes: 90
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git libatomic1
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # tests/package/releases builds earlier releases from the history
       - run: git config --global --add safe.directory "$PWD"
-      - if: inputs.job == 'types' || inputs.job == 'lint' || inputs.job == 'package'
-        uses: mamba-org/setup-micromamba@v3 # tools/setup installs some checkers and Lua 5.5 with micromamba
+      - uses: mamba-org/setup-micromamba@v3 # for GCC, CMake, some checkers and Lua 5.5
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
+      - run: tools/setup_toolchain
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: tools/test --strict ${JOB:+--job "$JOB"}
         env:
           JOB: ${{ inputs.job }}

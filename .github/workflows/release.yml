@@ -20,6 +20,11 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: tools/setup_toolchain
       - run: tools/release --tag "$GITHUB_REF_NAME"
       - run: tools/test --strict --job artifacts
       - uses: actions/upload-artifact@v7

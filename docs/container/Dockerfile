@@ -8,7 +8,9 @@
 
 FROM debian:12-slim AS build
 WORKDIR /src
-COPY tools/setup tools/setup
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY tools/setup tools/setup_toolchain tools/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && tools/setup_toolchain
 RUN tools/setup && apt-get install -y --no-install-recommends libgsasl18 libgssapi-krb5-2 libsnappy1v5 openssl
 COPY . .
 RUN tools/build --no-tests && docs/container/root build/release /image && mkdir /empty

@@ -50,7 +50,7 @@ describe("tools/portability #once", function()
 
   it("fails the cells of a chroot that cannot be created, and names the log", function()
     local result = run({ id = "echo 0", unshare = 'while [ "${1#-}" != "$1" ]; do shift; done; exec "$@"',
-      debootstrap = "echo no mirror; exit 1" }, "debian13/lua5.3")
+      debootstrap = "echo no mirror; exit 1", micromamba = "exit 99" }, "debian13/lua5.3")
     assert.equal(1, result.code, result.stderr)
     assert.matches("\n0 passed, 2 failed, 0 skipped\n$", result.stdout)
     local log = result.stdout:match("\nFAILED: debian13/lua5.3/git: preparing the chroot failed; see ([^\n]+)")

@@ -1,8 +1,9 @@
 #!/bin/bash
-# Debian chroots for tools/portability and tools/test_clean, which source this file. Needs root.
+# Debian chroots for tools/portability and tools/test_clean, which source this file. Needs root and micromamba.
 
-# Beside what tools/setup installs: the hosts, and the tools of the install methods.
-CHROOT_PACKAGES='ccache make git curl zip unzip file dpkg-dev luarocks lua5.3 liblua5.3-dev
+# Beside what tools/setup installs: the hosts, and the tools of the install methods. ccache has links
+# for cc and gcc only if Debian's gcc is installed.
+CHROOT_PACKAGES='ccache gcc make git curl zip unzip file dpkg-dev luarocks lua5.3 liblua5.3-dev
     nginx-light libnginx-mod-http-lua lua-resty-core'
 declare -A SUITE_PACKAGES=(
     [bookworm]='luajit2 libluajit2-5.1-dev musl-tools'
@@ -18,8 +19,8 @@ as_root() {
         mount -t tmpfs tmpfs "$0/dev/shm"
         mount --rbind /sys "$0/sys"
         exec chroot "$0" "$@"' "$1" \
-        /usr/bin/env -i --chdir=/ PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive \
-        "${@:2}"
+        /usr/bin/env -i --chdir=/ PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 \
+        DEBIAN_FRONTEND=noninteractive "${@:2}"
 }
 
 # as_user ROOT COMMAND...: the same as an ordinary user, whose compilers run through ccache.
@@ -27,8 +28,8 @@ as_user() {
     # Changing the user clears the parent death signal that unshare has set.
     as_root "$1" setpriv --reuid=tester --regid=tester --clear-groups --pdeathsig KILL \
         env --chdir=/home/tester HOME=/home/tester \
-        USER=tester PATH=/usr/lib/ccache:/usr/bin:/usr/sbin CCACHE_DIR=/var/cache/tester CCACHE_BASEDIR=/ \
-        CCACHE_NOHASHDIR=1 "${@:2}"
+        USER=tester PATH=/usr/lib/ccache:/usr/local/bin:/usr/bin:/usr/sbin CCACHE_DIR=/var/cache/tester \
+        CCACHE_BASEDIR=/ CCACHE_NOHASHDIR=1 "${@:2}"
 }
 
 # chroot_obstacle ROOT: prints why this machine cannot provide the chroot, or nothing.
@@ -39,10 +40,13 @@ chroot_obstacle() {
         echo 'this machine does not allow mount and PID namespaces; in a container, add CAP_SYS_ADMIN'
     elif [ ! -d "$1" ] && ! command -v debootstrap >/dev/null; then
         echo 'debootstrap is not installed; run: apt-get install debootstrap'
+    elif ! command -v micromamba >/dev/null; then
+        echo 'micromamba is not on PATH; the chroot gets GCC and CMake from it'
     fi
 }
 
-# create_chroot ROOT SUITE [OPTION...]: installs a minimal Debian, unless ROOT exists. The options are debootstrap's.
+# create_chroot ROOT SUITE [OPTION...]: installs a minimal Debian with GCC and CMake, unless ROOT has them. The options
+# are debootstrap's.
 create_chroot() {
     local root=$1
     if [ ! -d "$root" ]; then
@@ -51,6 +55,7 @@ create_chroot() {
     fi
     cp /etc/hosts /etc/resolv.conf "$root/etc/"
     echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/no-fsync"
+    "$(dirname "${BASH_SOURCE[0]}")/../../../tools/setup_toolchain" "$root/usr/local"
 }
 
 # prepare_chroot ROOT SUITE SETUP: creates the chroot if it is not cached, and installs missing packages, first by
