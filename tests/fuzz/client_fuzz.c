@@ -1,7 +1,7 @@
 /* A client against a peer that may send anything: every promise that can be checked without
  * knowing what was sent is checked, and the sanitizers watch the rest.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz client_fuzz && build/fuzz/client_fuzz -max_total_time=60
  *
  * The input is a list of steps: a byte that says what happens, and bytes for it. */

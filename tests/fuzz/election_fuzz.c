@@ -1,7 +1,7 @@
 /* libFuzzer target: the election port of a member, to which anybody may say anything: in any pieces,
  * on several connections, while calls succeed and fail, time passes and memory runs out.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz election_fuzz && build/fuzz/election_fuzz -max_total_time=60
  *
  * An input is read byte by byte: what happens next, then what that needs. */

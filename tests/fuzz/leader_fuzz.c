@@ -1,7 +1,7 @@
 /* libFuzzer target: the quorum port of a leader, to which anybody may say anything, on several
  * connections, while time passes and memory runs out. It is the only voter, and stays the leader.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz leader_fuzz && build/fuzz/leader_fuzz -max_total_time=60
  *
  * An input is read byte by byte: what happens next, then what that needs. */

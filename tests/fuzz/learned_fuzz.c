@@ -2,7 +2,7 @@
  * reason; and the tree that comes of it is the same at a third server that is sent it. The server
  * can then lead with that tree.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz learned_fuzz &&
  *     build/fuzz/learned_fuzz -max_total_time=60 NEW tests/fuzz/learned
  *

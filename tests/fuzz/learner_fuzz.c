@@ -2,7 +2,7 @@
  * its jobs when it likes, clients ask, time passes and memory runs out. What it says of its disk is
  * compared with that disk. As a follower it also serves an observer, which may say anything too.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz learner_fuzz && build/fuzz/learner_fuzz -max_total_time=60
  *
  * An input is read byte by byte: what happens next, then what that needs. */

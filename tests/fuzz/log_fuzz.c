@@ -2,7 +2,7 @@
  * has started once starts again, with the same nodes. Who only looks at the past of nodes comes to
  * the log's end in any case, and has seen all that a start has.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz log_fuzz && build/fuzz/log_fuzz -max_total_time=60 NEW tests/fuzz/log
  *
  * tests/fuzz/log holds inputs to begin with, those that found something among them; what is found

@@ -1,7 +1,7 @@
 /* libFuzzer target: clients that may ask for anything, in any order and from several connections,
  * with quotas, access lists and multis, while time passes, memory runs out and a snapshot is made.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz server_fuzz && build/fuzz/server_fuzz -max_total_time=60
  *
  * An input is read byte by byte: what happens next, then what that needs. Requests are put

@@ -1,7 +1,7 @@
 /* libFuzzer target: whatever lies in a snapshot, a start reads it or refuses it with a reason; and
  * what it has read it writes as a snapshot that reads as the same nodes.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz snapshot_fuzz &&
  *     build/fuzz/snapshot_fuzz -max_total_time=60 NEW tests/fuzz/snapshot
  *

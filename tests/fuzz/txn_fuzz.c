@@ -1,7 +1,7 @@
 /* libFuzzer target: whatever stands in a log or in the text of a node is read or refused, and
  * what was read is the same after it was written and read again.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz txn_fuzz && build/fuzz/txn_fuzz -max_total_time=60
  *
  * The first byte of an input says what the rest is. */

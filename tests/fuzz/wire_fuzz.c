@@ -1,7 +1,7 @@
 /* libFuzzer target: whatever a peer sends is read or refused, and what was read can be
  * written and is then read as the same.
  *
- *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
+ *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang-22 -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz wire_fuzz && build/fuzz/wire_fuzz -max_total_time=60
  *
  * The first byte of an input says what the rest is, the second which operation. */

@@ -77,7 +77,7 @@ describe("libzklua #once", function()
     sh([[
       cp program.c program.cc
       for how in '-std=c99 program.c' '-std=c++11 program.cc'; do
-        clang -Wall -Wextra -pedantic -Werror $how -o program $(pkg-config --cflags --libs zklua)
+        clang-22 -Wall -Wextra -pedantic -Werror $how -o program $(pkg-config --cflags --libs zklua)
         LD_LIBRARY_PATH=it/lib ./program
       done
       cc program.c -static -o program $(pkg-config --static --cflags --libs zklua)

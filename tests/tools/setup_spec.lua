@@ -16,6 +16,7 @@ describe("tools/setup #once", function()
     local pipe = io.popen("mktemp -d")
     bin = pipe:read("*l")
     pipe:close()
+    write(bin .. "/node", "#!/bin/sh\necho 26.0.0\n")
   end)
 
   after_each(function()
@@ -28,6 +29,7 @@ describe("tools/setup #once", function()
     end
     return program.run({ ... }, { env = {
       PATH = bin .. ":" .. os.getenv("PATH"),
+      CC = false,
       ZKLUA_OFFLINE = false,
       LD_PRELOAD = false, -- a sanitizer would judge the shell's tools, and slow them down
     } })
@@ -81,7 +83,7 @@ describe("tools/setup #once", function()
 
   it("installs the packages of every named group", function()
     local names = asked_for("clang", "hosts")
-    assert.is_true(names.clang and names["lua-cqueues"] and names.cmake)
+    assert.is_true(names["clang-22"] and names["lua-cqueues"] and names["ninja-build"])
     assert.is_nil(names.chromium)
   end)
 
@@ -94,7 +96,7 @@ describe("tools/setup #once", function()
     for line in result.stderr:gmatch("[^\n]*apt%-get install[^\n]*") do
       count = count + 1
       assert.truthy(line:find(" lua-busted", 1, true))
-      assert.truthy(line:find(" cmake", 1, true))
+      assert.truthy(line:find(" ninja-build", 1, true))
     end
     assert.equal(1, count)
   end)
@@ -104,10 +106,27 @@ describe("tools/setup #once", function()
       ["dpkg-query"] = NOTHING_INSTALLED, id = NOBODY, sudo = "exit 1", ["apt-get"] = "exit 99",
     })
     assert.equal(2, result.code)
-    assert.truthy(result.stderr:find(" cmake", 1, true))
+    assert.truthy(result.stderr:find(" ninja-build", 1, true))
     for _, name in ipairs({ "java", "jre", "jdk", "zookeeper" }) do
       assert.falsy(result.stderr:find(name, 1, true), name)
     end
+  end)
+
+  it("names a compiler, CMake or Node.js that is missing or too old, before it installs anything", function()
+    local function refusal(commands, ...)
+      commands["apt-get"], commands["dpkg-query"] = "exit 99", NOTHING_INSTALLED
+      local result = setup_with(commands, ...)
+      assert.equal(1, result.code, result.stderr)
+      return result.stderr
+    end
+    local advice = "; install it, or run tools/setup_toolchain\n"
+    assert.equal("setup: GCC 16 or later is required, but PATH has version 9" .. advice
+      .. "setup: CMake 4.4 or later is required, but PATH has none" .. advice,
+      refusal({ cc = "echo 9", cmake = "exit 127" }))
+    assert.equal("setup: CMake 4.4 or later is required, but PATH has version 3.25.1" .. advice,
+      refusal({ cc = "echo clang version 22", cmake = "echo cmake version 3.25.1" }))
+    assert.matches("^setup: Node.js 26 or later is required, but PATH has version 18.20.4; [^\n]*\n$",
+      refusal({ cc = "echo 16", cmake = "echo cmake version 4.10.0", node = "echo 18.20.4" }, "browser"))
   end)
 
   it("installs no server and no LuaJIT", function()
@@ -121,6 +140,7 @@ describe("tools/setup #once", function()
   describe("without apt", function()
     local function without_apt(...)
       assert(os.execute(("cd /usr/bin && for name in cat dirname tr; do ln -sf $PWD/$name '%s'; done"):format(bin)))
+      os.remove(bin .. "/node")
       local result = program.run({ copy(), ... }, { env = { PATH = bin, ZKLUA_OFFLINE = false, LD_PRELOAD = false } })
       assert.equal(0, result.code, result.stderr)
       return result.stdout .. result.stderr
