@@ -34,10 +34,7 @@ static struct {
     const char *(*gsasl_strerror)(int code);
 } gnu;
 
-#define SYMBOL(name)                                                                               \
-    {                                                                                              \
-#name, offsetof(__typeof__(gnu), name)                                                     \
-    }
+#define SYMBOL(name) { #name, offsetof(typeof(gnu), name) }
 static const struct zkl_symbol symbols[] = {
     SYMBOL(gsasl_init),
     SYMBOL(gsasl_callback_set),

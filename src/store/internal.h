@@ -77,7 +77,7 @@ struct zkl_place {
 
 /* --- report.c ------------------------------------------------------------------------- */
 
-#define ZKL_PRINTF(at) __attribute__((format(printf, at, at + 1)))
+#define ZKL_PRINTF(at) __attribute__((format(printf, at, (at) + 1)))
 /* One more line, after those that are there. */
 ZKL_PRINTF(2) void zkl_warn(struct zkl_store_report *report, const char *format, ...);
 /* The result, before all warnings: they are cut off where there are too many. */

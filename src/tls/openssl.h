@@ -88,7 +88,7 @@
 /* clang-format on */
 
 struct zkl_openssl {
-#define X(name) __typeof__(name) *name;
+#define X(name) typeof(name) *(name);
     ZKL_OPENSSL(X)
 #undef X
     void (*set_host_syntax)(X509_VERIFY_PARAM *, int (*)(const char *, size_t)); /* NULL before 4 */

@@ -61,10 +61,7 @@ static struct {
     int *rl_change_environment;
 } rl;
 
-#define SYMBOL(name)                                                                               \
-    {                                                                                              \
-#name, offsetof(__typeof__(rl), name)                                                      \
-    }
+#define SYMBOL(name) { #name, offsetof(typeof(rl), name) }
 static const struct {
     const char *name;
     size_t offset;

@@ -194,25 +194,25 @@ static bool begins(const char *text, const char *with)
 /* What is told here, or follows from it: who was killed is lost to the others, and too few elect nobody. */
 static bool is_known(const struct playground *ground, const char *text)
 {
-    int lost, size = 0;
+    static const char lost[] = "lost connection to server ";
     if (stopped || begins(text, "stopped leading")) return true;
     if (begins(text, "no leader yet")) return count_running(ground) < majority(ground);
-    sscanf(text, "lost connection to server %d%n", &lost, &size);
-    return size > 0;
+    return begins(text, lost) && strspn(text + strlen(lost), "0123456789") > 0;
 }
 
 /* Members know each other by the addresses at which they vote, of which nobody here has heard. */
 static void say_trouble(struct playground *ground, int index, const char *text)
 {
+    static const char host[] = "127.0.0.1:";
     char told[LINE_MAX_SIZE];
     size_t size = 0;
     while (*text != '\0' && size < sizeof told - 32) {
-        int port, read = 0;
-        sscanf(text, "127.0.0.1:%d%n", &port, &read);
-        int number = read > 0 ? zkl_playground_voter(ground->options, port) : 0;
+        char *end = NULL;
+        int port = begins(text, host) ? (int)strtol(text + strlen(host), &end, 10) : 0;
+        int number = port > 0 ? zkl_playground_voter(ground->options, port) : 0;
         if (number > 0) {
             size += (size_t)sprintf(told + size, "server %d", number);
-            text += read;
+            text = end;
         } else {
             told[size++] = *text++;
         }
@@ -240,7 +240,7 @@ static void show_way(struct playground *ground, int index, const char *text)
     const char *peer = strrchr(text, ' ');
     size_t size = peer != NULL ? (size_t)(peer - text) : 0, word = strlen(" server");
     if (!ground->members[index].leads || size < word) return;
-    if (is_repeated(ground, text, atoi(++peer))) return;
+    if (is_repeated(ground, text, (int)strtol(++peer, NULL, 10))) return;
     char way[sizeof ground->way];
     snprintf(way, sizeof way, "server %d  %.*s", index + 1, (int)(size - word), text);
     if (strcmp(way, ground->way) == 0) {

@@ -142,7 +142,7 @@ static int parse_port(const char *text)
 {
     size_t size = strlen(text);
     if (size == 0 || size > 5 || strspn(text, "0123456789") != size) return -1;
-    int port = atoi(text);
+    int port = (int)strtol(text, NULL, 10);
     return port <= 65535 ? port : -1;
 }
 
@@ -235,7 +235,8 @@ static int plan_http(struct zkl_plan *plan, const char *address)
         return zkl_misused("--http takes HOST:PORT, not '%s'", address);
     }
     snprintf(host, sizeof host, "%.*s", (int)(colon - address), address);
-    zkl_plan_http(plan, host, atoi(colon + 1), ZKL_TOPIC_COMMANDS | ZKL_TOPIC_METRICS);
+    zkl_plan_http(plan, host, (int)strtol(colon + 1, NULL, 10),
+                  ZKL_TOPIC_COMMANDS | ZKL_TOPIC_METRICS);
     if (zkl_listen_address_is_local(address)) return ZKL_EXIT_OK;
     zkl_complain("note: any client that can reach %s can read node names, client addresses and "
                  "settings there",

@@ -3,6 +3,7 @@
 #define _DEFAULT_SOURCE /* getpagesize */
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -20,12 +21,12 @@ static double processor_s(void)
 /* 0: not known. */
 static long long resident_bytes(void)
 {
-    long long all, resident = 0;
+    char resident[20];
     FILE *file = fopen("/proc/self/statm", "re");
     if (file == NULL) return 0;
-    if (fscanf(file, "%lld %lld", &all, &resident) != 2) resident = 0;
+    bool is_read = fscanf(file, "%*s %19s", resident) == 1;
     fclose(file);
-    return resident * getpagesize();
+    return is_read ? strtoll(resident, NULL, 10) * getpagesize() : 0;
 }
 
 static bool put_process(struct zkl_buffer *page)

@@ -477,7 +477,7 @@ int zkl_listeners_port(const struct zkl_listeners *listeners, bool secure)
     for (size_t i = 0; i < listeners->count; i++) {
         const struct zkl_listener *listener = &listeners->each[i];
         if (listener->is_unix || listener->is_secure != secure) continue;
-        return atoi(strrchr(listener->name, ':') + 1);
+        return (int)strtol(strrchr(listener->name, ':') + 1, NULL, 10);
     }
     return -1;
 }
