@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 4.4)
 # project() gives CMAKE_C_FLAGS_RELEASE a default, which cmake/build_type.cmake must tell from the user's value.
 get_property(release_flags_help CACHE CMAKE_C_FLAGS_RELEASE PROPERTY HELPSTRING)
-if(release_flags_help MATCHES "on the command line")
+if(release_flags_help AND NOT release_flags_help MATCHES "^Flags used by") # -D replaces that text
   set(ZKLUA_RELEASE_FLAGS_GIVEN ON CACHE INTERNAL "")
 endif()
 project(zklua VERSION 2.0.0 LANGUAGES C)
