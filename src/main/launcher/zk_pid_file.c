@@ -1,6 +1,6 @@
 /* The pid file of zkServer.sh. The server holds a lock on it, so a number that is left over is never
  * taken for that of another process. Apache's server holds none, and is known by its command line. */
-#define _GNU_SOURCE /* getdelim */
+#define _DEFAULT_SOURCE /* getdelim. With _GNU_SOURCE, musl's two basenames conflict in C23. */
 
 #include <fcntl.h>
 #include <libgen.h>
