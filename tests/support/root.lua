@@ -19,13 +19,14 @@ function root.new()
   return self
 end
 
---- Copies files of this machine, each with the libraries that it needs.
+--- Copies files of this machine, each with the libraries that it needs. The root has no ld.so.cache, so these are the
+--- system's, even if a compiler has added its own.
 function Root:add(...)
   sh([[
     root=$1
     shift
     for file; do
-      ldd "$file" | grep -o '/[^ ]*' | sort -u | while read -r library; do
+      LD_LIBRARY_PATH=/lib/$(cc -print-multiarch) ldd "$file" | grep -o '/[^ ]*' | sort -u | while read -r library; do
         mkdir -p "$root${library%/*}"
         cp -L "$library" "$root$library"
       done
