@@ -72,7 +72,7 @@ describe("libzklua #once", function()
   it("serves C of 1999 and C++, and is linked into a program as well", function()
     files.write(place .. "/program.c", [[
       #include <zklua/client.h>
-      int main() { return zkl_path_check(zkl_text("/a"), false) != NULL; }
+      int main(void) { return zkl_path_check(zkl_text("/a"), false) != NULL; }
 ]])
     sh([[
       cp program.c program.cc

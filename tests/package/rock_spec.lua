@@ -52,7 +52,7 @@ describe("the rock #once", function()
       cp tools/share_check.lua "$1"
       cp "$2" tests/support/caching_cc.sh "$1/programs"
       cp "$3" "$1/programs/luajit"
-      ln -s "$(command -v cc)" "$1/programs"
+      ln -s "$(command -v cc)" "$(command -v gcc)" "$1/programs"
       cp -R "$4/usr/include/luajit-2.1" "$1"
       chown -hR "$5" "$1"]], "sh", home, program.zklua(), unpacked.luajit(), unpacked.root("luajit"), USER.owner })
     assert.equal(0, result.code, result.stderr)

@@ -1,8 +1,7 @@
 -- Verbs as a page runs them, from request to records.
+local files = require("support.file")
 local json = require("zklua.cli.display.json")
-local program = require("support.program")
 local talk = require("support.talk")
-local uv = require("luv")
 local visitors = require("support.visitor")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
@@ -128,8 +127,7 @@ describe("a page's run #once", function()
 
   it("is as slow as its reader, and keeps little for him", function()
     local function memory()
-      return assert(uv.resident_set_memory and tonumber(program.run({ "/bin/ps", "-o", "rss=", "-p",
-        tostring(visitor.process.pid) }).stdout))
+      return tonumber(files.read("/proc/" .. visitor.process.pid .. "/status"):match("VmRSS:%s*(%d+)"))
     end
     assert(client:create("/large", ("x"):rep(500000)))
     local before = memory()
