@@ -3,6 +3,7 @@
 
 #include <lauxlib.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "host/portable.h"
@@ -39,12 +40,13 @@ static int raise_again(lua_State *L, int status)
 {
     if (status != LUA_ERRRUN || lua_type(L, -1) != LUA_TSTRING) return lua_error(L);
     const char *message = lua_tostring(L, -1);
-    int index = 0, start = 0;
-    if (sscanf(message, "bad argument #%9d to '%*[^']' (%n", &index, &start) != 1 || start == 0) {
+    char index[10];
+    int start = 0;
+    if (sscanf(message, "bad argument #%9[0-9] to '%*[^']' (%n", index, &start) != 1 || start == 0) {
         return luaL_error(L, "%s", message);
     }
     size_t size = strlen(message + start) - 1; /* without the closing parenthesis */
-    return luaL_argerror(L, index, lua_pushlstring(L, message + start, size));
+    return luaL_argerror(L, (int)strtol(index, NULL, 10), lua_pushlstring(L, message + start, size));
 }
 
 static int return_all(lua_State *L, int resumed, lua_KContext context)
