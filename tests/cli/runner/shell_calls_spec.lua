@@ -18,7 +18,7 @@ local WORK = [[
 
 -- A command that deletes the node of `held`.
 local REMOVE = ([[
-  local remove = ("%s -s %%s delete %%s; "):format(c.connection.endpoints[1], held._node.path)
+  local remove = ("'%s' -s %%s delete %%s; "):format(c.connection.endpoints[1], held._node.path)
 ]]):format(program.zklua())
 
 -- A name, the program after holder.lua's prelude, and a pattern for its output.
