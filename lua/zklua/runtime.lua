@@ -1,6 +1,5 @@
 --- A runtime: one scheduler, its tasks, its clients. `zk.*` is a facade of one, and nothing in
 --- the library is kept anywhere else, so that isolated programs can live in one Lua state.
-local callback_results = require "zklua.base.callback_results"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
@@ -18,6 +17,7 @@ local check = require "zklua.base.check"
 local reasons = require "zklua.base.reasons"
 local simulation = require "zklua.base.simulation"
 local tasks = require "zklua.task.task"
+local with_rollback = require "zklua.task.with_rollback"
 local wrong = require "zklua.base.wrong"
 
 local running, isyieldable = coroutine.running, coroutine.isyieldable or core.isyieldable
@@ -369,31 +369,9 @@ function Runtime:must_wait(what)
   find_waiter(self, what)
 end
 
-local function end_transaction(scheduler, may_stay_open, ok, ...)
-  if scheduler.in_transaction() and not (may_stay_open and ok and not callback_results.failure(...)) then
-    scheduler.roll_back()
-    if ok and not (may_stay_open or callback_results.message(...)) then
-      error("the function returned inside a transaction, which was rolled back: commit it first", 0)
-    end
-  end
-  if not ok then
-    error((...), 0)
-  end
-  return ...
-end
-
---- Wraps a program's function, to roll back a transaction of the host that it begins and leaves open. Otherwise later
---- code would write into that transaction. A failure of the function is passed on, and a success becomes an error.
----@param fn function
----@param may_stay_open boolean|nil  a success keeps its transaction, since the caller runs next and can commit it
----@return function
+--- See task/with_rollback.lua.
 function Runtime:with_rollback(fn, may_stay_open)
-  return not self.scheduler.roll_back and fn or function(...)
-    if self:in_transaction() then -- the caller's
-      return fn(...)
-    end
-    return end_transaction(self.scheduler, may_stay_open, xpcall(fn, tasks.keep_trace(self:current() or {}), ...))
-  end
+  return with_rollback(self, fn, may_stay_open)
 end
 
 --- The host has ended a coroutine of its own, perhaps in the middle of a wait: nothing of it cleans

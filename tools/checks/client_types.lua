@@ -461,6 +461,8 @@ function Task:on_end(fn) end
 
 --- See "The scheduler contract" in lua/README.md.
 ---@class zklua.Scheduler
+---@field in_transaction (fun(): boolean)|nil
+---@field roll_back fun()|nil
 ---@field resumer fun(co: thread): thread|string|nil
 ---@field now fun(): number
 ---@field sleep fun(seconds: number)
