@@ -4,9 +4,9 @@
 -- `zklua queue put --delay 5 /outbox-later letter` and `zklua queue take /outbox`.
 -- Each item moves in one transaction, so a crash or a lost reply neither loses nor repeats it.
 --
--- Both queues must have the default dialect, and the target's `limit` is ignored. Only the data moves:
--- the new item has no id and the default priority. Without ZKLUA_ACL, it is open to everyone, as
--- is a target that this script creates.
+-- Both queues must have the default dialect, and the target's `limit` is ignored. Only the data and
+-- the ACL move: the new item has no id and the default priority. The forwarder needs the permission
+-- a on an item whose ACL has passwords. Without ZKLUA_ACL, a target that it creates is open.
 local zk = require "zklua"
 
 local from, to = arg[1], arg[2]
@@ -17,8 +17,17 @@ assert(c:ensure(to))
 ---@param item zklua.Item
 ---@return any ok, string|nil message
 local function move(item)
+  local acl, why = c:get_acl(item.path)
+  if not acl then
+    return nil, why --[[@as string]]
+  end
+  for _, entry in ipairs(acl) do
+    if entry.scheme == "digest" and entry.id:find(":x$") then -- the server has hidden the hash
+      return nil, "cannot copy its ACL; grant this client the permission a (admin) on the item"
+    end
+  end
   local ok, message, code, index = item:transaction()
-    :delete(item.path):create(to .. "/qn-", item.data, { sequential = true }):commit()
+    :delete(item.path):create(to .. "/qn-", item.data, { sequential = true, acl = acl }):commit()
   if code == "NONODE" and index == 2 then -- the target was deleted
     assert(c:ensure(to))
     return move(item)
