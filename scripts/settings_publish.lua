@@ -18,7 +18,8 @@ end
 print(version and "published as version " .. version or message or "")
 
 for _, one in ipairs(limit:history() or {}) do
-  print(("%3d  %s  %-8s %-10s %s"):format(one.version, os.date("%H:%M:%S", math.floor(one.time)),
-    one.data, one.author or "by hand", one.note or ""))
+  print(one.unreadable and ("%3d  (no permission)"):format(one.version)
+    or ("%3d  %s  %-8s %-10s %s"):format(one.version, os.date("%H:%M:%S", math.floor(one.time)),
+      one.data, one.author or "by hand", one.note or ""))
 end
 c:close()

@@ -270,7 +270,7 @@ local FILES = {
   { "lua/contender/parents", "*", "core luajit" },
   { "lua/contender/parents", "sequence_overflow", "core apache luajit" },
   { "lua/recipes", "*", "core luajit" },
-  { "lua/recipes", "barrier closing countdown election expiry line lock member once queue restricted",
+  { "lua/recipes", "barrier closing countdown election expiry line lock member once queue restricted restricted_roots",
     "core apache luajit" },
   -- Long runs in virtual time, whose traces are the same on each interpreter. The other jobs run their code on both.
   { "lua/recipes", "hung_server", "trials" },

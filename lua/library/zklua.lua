@@ -1438,6 +1438,7 @@ function zk.format_zxid(zxid) end
 --- * a *dead letter* of a queue, and a requeued item;
 --- * an item of a Curator batch that was split;
 --- * a failed or retried *distributed task*;
+--- * the status of a restricted distributed task, with its progress and result. That of an open one gets the default ACL;
 --- * a record of a settings history.
 ---
 --- An `acl` that was passed to `zk.connect` overrides this rule: every such node gets that ACL, except the delayed
@@ -1447,12 +1448,17 @@ function zk.format_zxid(zxid) end
 ---
 --- #### Hidden ACLs
 ---
---- The server shows the password hashes in an ACL only to a client with the admin permission on the node. If the client
---- cannot read the original's whole ACL, the new node gets the client's default ACL, which may allow more. The client
---- logs a warning the first time.
+--- The server shows the password hashes in an ACL only to a client with the permission `a` (admin) on the node. A client
+--- that cannot read the original's whole ACL makes no copy and no result. Its error or warning names that permission.
 ---
---- The delayed retry of an item with an *item lease* is an exception. If the item's ACL is hidden, the consumer creates
---- no new node. It logs a warning, and keeps its *claim* on the item for the delay.
+--- | Operation | Without the whole ACL |
+--- |---|---|
+--- | `item:fail`, and the split of a Curator batch | fails with NOAUTH; `queue:each` leaves the item to other workers |
+--- | a take with `lease = false` | fails with NOAUTH, because the item could not be requeued; `queue:each` leaves it to other workers |
+--- | a delayed retry | the consumer keeps its *claim* on the item for the delay |
+--- | the retry of a dead letter | fails with NOAUTH |
+--- | `tasks:work` | leaves the task to other workers, without running it |
+--- | `settings:publish` | publishes without a history record |
 ---
 --- #### ACLs of dead letters
 ---
@@ -1463,16 +1469,39 @@ function zk.format_zxid(zxid) end
 --- * the identities other than `world` that may read the item;
 --- * the identities that may add or delete the queue's items, if `world` may read the item but not write it.
 ---
---- In the last case, `world` itself gets `c` and `d` only if it may delete the queue's items, or if the queue's ACL is
---- hidden. A hidden ACL logs the warning above.
+--- In the last case, `world` itself gets `c` and `d` only if it may delete the queue's items. If the item's ACL names no
+--- other reader or writer, the worker must be able to read the queue's whole ACL.
 ---
 --- When a dead letter is retried, the new item grants `c` and `d` only to the identities that may write it.
 ---
---- #### ACLs of the parents of dead letters
+--- #### ACLs of the parents of dead letters and statuses
 ---
---- A queue's node `PATH-failed` and a task pool's node `Failed` get the default ACL of the client that creates them.
---- Restrict these two nodes too: a client that may create and delete their children can add or replace what an operator
---- retries.
+--- A queue's `PATH-failed`, and a pool's `Failed` and `Status`, get the ACL of the items' parent, unless that is open or
+--- `acl` was passed to `zk.connect`. They also grant:
+---
+--- * `c` to the identities that may delete items, which are the workers;
+--- * `d` to the identities other than `world` that may read the queue, or that may read and add to `Tasks`.
+---
+--- A worker also restricts such a node if it exists and is open: in a queue when it fails an item, and in a pool when it
+--- starts. It leaves one that has dead letters, since any client may have added those.
+---
+--- **Dead letters are not retried while every client may add them**, if the queue or `Tasks` does not allow that. The
+--- call fails with NOAUTH. Check the dead letters, and then restrict their parent with `zklua setAcl`.
+---
+--- A worker that cannot read the whole ACL of the items' parent uses its default ACL. If it has none, it does not create
+--- the nodes of a restricted pool, and leaves the tasks to other workers until they exist.
+---
+--- #### New data below a restricted root
+---
+--- ACLs are not inherited, and the default ACL is open. So `queue:put`, `tasks:submit` and `journal:append` fail with
+--- NOAUTH, and write nothing, if all of these apply:
+---
+--- * The client has no default ACL, and the call has no `acl`.
+--- * The recipe's path exists, or a pool's `Tasks`, or the parent of a queue's items.
+--- * That node does not grant `world` both `r` and `c`.
+---
+--- Set `ZKLUA_ACL` to entries for all producers and workers, or to `open`. A client remembers up to 10,000 roots that
+--- have passed this check, so restart the producers after you restrict one. `c:create` makes no such check.
 ---@class zklua.acl
 ---@field open zklua.AclEntry[]  all permissions for everyone
 ---@field creator zklua.AclEntry[]  all permissions for the identities that this session has authenticated as
@@ -4528,7 +4557,8 @@ local Queue = {}
 --- That script has these limits:
 ---
 --- * It supports only the default dialect, and ignores the target's `limit`.
---- * It moves only the data. The item loses its priority, its ACL and its id, whose nodes remain until a cleanup.
+--- * It moves only the data and the ACL. The item loses its priority and its id, whose nodes remain until a cleanup.
+--- * It needs the permission `a` on an item whose ACL has passwords, and otherwise leaves that item.
 --- * Two forwarders can reorder items that are due together.
 --- * Retries with `backoff` stay in the workers' queue.
 ---
@@ -4556,6 +4586,10 @@ local Queue = {}
 --- * Other producers can exceed it by the items that they have in flight, at most `limit` each.
 --- * The limit does not apply to items that are requeued.
 --- * The limit does not apply to a producer that the server does not allow to read the queue's stat.
+---
+--- #### A restricted queue
+---
+--- Without a default ACL, the call fails with NOAUTH: see "New data below a restricted root" under `zk.acl`.
 ---@param data string  the item's data
 ---@param options zklua.PutOptions|nil  priority, delay and id
 ---@return string|nil path  path of the item's node
@@ -4588,7 +4622,8 @@ function Queue:put_all(list, options) end
 --- ```
 ---
 --- Errors: EMPTY (no item arrived in time), CLOSED (this handle was closed), FOREIGN (the queue has a child that may be
---- an item in another *dialect*), NOAUTH (for example, the client may not read the next item).
+--- an item in another *dialect*), NOAUTH (for example, the client may not read the next item; see also "Hidden ACLs"
+--- under `zk.acl`).
 ---
 --- #### Timeouts and outages during a take
 ---
@@ -4844,7 +4879,7 @@ function Item:retry(options) end
 --- reason in a child named `reason`. For the ACLs of these nodes, see "ACLs of copied nodes" under `zk.acl`. If another
 --- client has deleted a held item, the call succeeds and creates no dead letter.
 ---
---- Errors: LOST (the item is no longer held), LIMIT (the data is too large).
+--- Errors: LOST (the item is no longer held), LIMIT (the data is too large), NOAUTH (see "Hidden ACLs" under `zk.acl`).
 ---
 --- #### Dead-lettering without an item lease
 ---
@@ -5086,7 +5121,7 @@ function Item:with(...) end
 ---@return zklua.Code|nil code  error code
 function Queue:each(fn, options) end
 
---- Lists the queue's *dead letters*. It leaves out those that the client may not read, and logs a warning about them.
+--- Lists the queue's *dead letters*. One that the client may not read has `unreadable = true`, and no data or reason.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")
@@ -5111,15 +5146,17 @@ function Queue:failed(options) end
 
 --- A *dead letter* of a queue, as listed by `queue:failed`. Call either `release` or `done` on it, once.
 ---@class zklua.FailedItem
----@field data string  the item's data
----@field reason string  why the item was dead-lettered
+---@field data string  the item's data; nil if it is `unreadable`
+---@field reason string  why the item was dead-lettered; nil if it is `unreadable`
+---@field unreadable true|nil  the client may not read it, so `release` and `done` fail with NOAUTH
 ---@field path string  path of the dead letter's node, below `PATH-failed`
 local FailedItem = {}
 
 --- Requeues the *dead letter* behind the waiting items of its priority. The new item has no `id`, and its count of
 --- *attempts* is 0. Its ACL comes from the dead letter; see "ACLs of copied nodes" under `zk.acl`.
 ---
---- Errors: LOST (the dead letter was already requeued or deleted).
+--- Errors: LOST (the dead letter was already requeued or deleted), NOAUTH (also if its ACL is hidden, or if every client
+--- may add dead letters to a restricted queue).
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -6135,8 +6172,8 @@ local Settings = {}
 ---
 --- #### The history's ACL
 ---
---- A new record gets the node's ACL, unless `acl` was passed to `zk.connect` or the publisher may not read that ACL;
---- see "ACLs of copied nodes" under `zk.acl`. Old records keep their ACLs.
+--- A new record gets the node's ACL, unless `acl` was passed to `zk.connect`; see "ACLs of copied nodes" under
+--- `zk.acl`. Old records keep their ACLs.
 ---
 --- `publish` also gives `PATH/history` the node's current ACL, with the permissions `c` and `d` only for the node's
 --- writers. It leaves the ACL of `PATH/history` alone in these cases:
@@ -6145,8 +6182,9 @@ local Settings = {}
 --- * `acl` was passed to `zk.connect`;
 --- * the node has always been open.
 ---
---- If the history refuses the publisher, the value is published without a record. The client logs a warning, once in a
---- session. Use `zklua setAcl -R` to give a new publisher or reader access to the history too.
+--- If the history refuses the publisher, or the publisher cannot read the node's whole ACL, the value is published
+--- without a record. The client logs a warning, once in a session. Use `zklua setAcl -R` to give a new publisher or
+--- reader access to the history too.
 ---@param data string  the new value
 ---@param options zklua.PublishOptions|nil  author, note and expected version
 ---@return integer|nil version  number of the new version, which equals the node's `stat.version`
@@ -6169,7 +6207,7 @@ function Settings:publish(data, options) end
 --- #### Which versions are listed
 ---
 --- The history keeps the records of the last 50 version numbers. Only `publish` and `roll_back` delete older ones.
---- Records that the client may not read are left out of the list.
+--- A record that the client may not read has only `version`, and `unreadable = true`.
 ---
 --- A version written directly to the node is listed only if it is current, or if `publish` or `roll_back` replaced it.
 ---@param options zklua.CallOptions|nil  time limit of the call
@@ -6245,6 +6283,7 @@ function Settings:each(fn) end
 ---@field note string|nil  the note given to `publish` or `roll_back`
 --- when it was written, in seconds since 1970 on the server's clock. In a copy, a published version has the copy's time
 ---@field time number
+---@field unreadable true|nil  the client may not read the record, so the entry has no other field than `version`
 
 -- Journal --------------------------------------------------------------------------------------
 
@@ -6300,8 +6339,8 @@ local Journal = {}
 --- Appends an entry, and creates the journal if necessary. After CONNECTIONLOSS the entry may have been appended. Pass
 --- `repeatable = true` to append it exactly once despite connection loss; see "Repeatable writes" under `c:create`.
 ---
---- Errors: BADDATA (the journal's node has data but no entries, so it is taken for something else), NOAUTH, and those
---- of any write.
+--- Errors: BADDATA (the journal's node has data but no entries, so it is taken for something else), NOAUTH (see also
+--- "New data below a restricted root" under `zk.acl`), and those of any write.
 ---@param data string  the entry's data
 ---@param options zklua.WriteOptions|nil  time limit and `repeatable`
 ---@return integer|nil number  the entry's number
@@ -6361,9 +6400,9 @@ function Journal:read(number, options) end
 function Journal:each(reader, fn, options) end
 
 --- Returns the stored position of each named reader: the number of the last entry that it has processed, or -1 if there
---- is none. A busy reader can be ahead of its stored position. Positions that the client may not read are left out.
+--- is none. A busy reader can be ahead of its stored position. A position that the client may not read is false.
 ---@param options zklua.CallOptions|nil  time limit of the call
----@return table<string, integer>|nil numbers  the position for each reader's name
+---@return table<string, integer|false>|nil numbers  the position for each reader's name
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Journal:readers(options) end
@@ -6853,7 +6892,8 @@ local Tasks = {}
 --- print((c:tasks("/app"):submit("encode", "video.mp4"))) --> encode-0000000000
 --- ```
 ---
---- Errors: NOAUTH, LIMIT (the sequence counter of `PATH/Tasks` is exhausted).
+--- Errors: NOAUTH (see also "New data below a restricted root" under `zk.acl`), LIMIT (the sequence counter of
+--- `PATH/Tasks` is exhausted).
 ---
 --- #### A task that finishes during a connection loss
 ---
@@ -6871,7 +6911,7 @@ function Tasks:submit(kind, data, options) end
 ---
 --- Errors: EXHAUSTED (the task is a *dead letter*; the message says why), NONODE (the task was removed or never
 --- existed, or its result is no longer retained), TIMEOUT (the task did not finish in time), BADDATA (its status node
---- cannot be parsed).
+--- cannot be parsed), NOAUTH (the task's ACL, which its result has too, does not let the client read it).
 ---
 --- #### Reused task names
 ---
@@ -7165,7 +7205,8 @@ function Tasks:remove(name, options) end
 --- Resubmits a *distributed task* that is a *dead letter*. The task keeps its name, its data and its ACL (see
 --- "ACLs of copied nodes" under `zk.acl`), and starts again without its attempts and progress.
 ---
---- Errors: NONODE (no dead letter has this name).
+--- Errors: NONODE (no dead letter has this name), NOAUTH (also if its ACL is hidden, or if every client may add dead
+--- letters to a restricted pool).
 ---@param name string  name of the task
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
@@ -7198,8 +7239,10 @@ function TaskInHand:report(text) end
 ---@class zklua.TaskState
 ---@field name string  name of the task
 ---@field kind string  the kind given to `submit`
---- a task is also "waiting" between two *attempts*, and "failed" means that it is a *dead letter*
----@field state "waiting"|"running"|"done"|"failed"
+--- a task is also "waiting" between two *attempts*, and "failed" means that it is a *dead letter*. An
+--- `unreadable` task that is waiting or running is "unknown".
+---@field state "waiting"|"running"|"done"|"failed"|"unknown"
+---@field unreadable true|nil  the client may not read the task's status, so the entry has only `name`, `kind` and `state`
 ---@field tries integer  number of attempts that count towards the option `tries`, including a running one
 ---@field text string  the result if the task is done; otherwise the last reported progress, or ""
 --- the worker that is running the task, or that recorded its end. It is nil while the task is "waiting", also between

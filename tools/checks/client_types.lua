@@ -220,7 +220,8 @@ function Runtime.warn_now(runtime, message) end
 ---@field acl string|nil  encoded
 ---@field request_max integer
 ---@field report fun(self: zklua.Connection, message: string, trace: string|nil)
----@field told_of_hidden_acl boolean|nil  see client/acl/copy.lua
+---@field root_checks table<string, zklua.RootCheck>|nil  see recipes/restricted_root.lua
+---@field root_check_count integer
 ---@field acl_setting string|nil  names the setting that `acl` comes from; nil if it was passed to zk.connect
 ---@field ephemerals table<string, boolean>  by path: whether the program has created it
 ---@field resumed_at number  see session/after_idle.lua

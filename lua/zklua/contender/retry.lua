@@ -52,12 +52,13 @@ end
 
 --- Creates `path` and its missing parents: as containers if the server supports them, and as persistent nodes for a
 --- client that keeps its parents (see parents.lua). A later write of data to such a container is refused.
+---@param acl zklua.AclEntry[]|nil
 ---@return true|nil, string|nil, string|nil
-function retry.ensure(client, path, deadline)
+function retry.ensure(client, path, deadline, acl)
   local session = client:present_session()
   local after, missing = session.core:info().last_zxid, {}
   local ok, message, code = retry.persist(client, session, "while creating " .. path, several.ensure,
-    client, path, { container = not client.keeps_parents, deadline = deadline }, missing)
+    client, path, { container = not client.keeps_parents, deadline = deadline, acl = acl }, missing)
   if ok then
     containers.created(client, path, { after = after, upto = session.core:info().last_zxid }, missing)
   end

@@ -13,7 +13,7 @@
 --- Errors: BADDATA (PATH has something else's data), LIMIT (its sequence counter is exhausted), a call's.
 --- Connection loss and loss of the session: readers continue.
 --- Cancelled: the place of the reader is noted, its lock given up. Costs: an entry one request, the first of an
---- object two; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
+--- object three; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
 --- `keep`, some ten questions, and two requests for each hundred.
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
@@ -23,6 +23,7 @@ local graces = require "zklua.client.grace"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local readers = require "zklua.recipes.journal.reader"
+local restricted_root = require "zklua.recipes.restricted_root"
 local retry = require "zklua.contender.retry"
 local sequence = require "zklua.base.sequence"
 
@@ -167,13 +168,13 @@ end
 function Journal:append(data, options)
   check.value(data, "string", "data")
   local client, limit = self._client, self._client:limits(options, APPEND)
-  if not self._begun then
-    local ok, why, what = may_begin(self, limit)
-    if not ok then
-      return nil, why, what
-    end
+  local results, message, code = restricted_root(client, { self._path }, "append", limit)
+  if results and not self._begun then
+    results, message, code = may_begin(self, limit)
   end
-  local results, message, code
+  if not results then
+    return nil, message, code
+  end
   repeat
     results, message, code = client:transaction():create(self._entry, data, { sequential = true })
       :set(self._path, ""):commit({ deadline = limit.deadline, fail_fast = limit.fail_fast,
@@ -268,6 +269,8 @@ function Journal:readers(options)
   local client, found = self._client, {}
   local ok, message, code = client:read_children(self._readers, nil, client:limits(options), function(path, data)
     found[paths.name(path)] = readers.parse(data)
+  end, function(path)
+    found[paths.name(path)] = false
   end)
   return ok and readable.record(found), message, code
 end

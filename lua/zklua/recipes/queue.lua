@@ -20,7 +20,8 @@
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
 --- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
---- Reading the item's ACL (client/acl/copy.lua) adds 1 to a take with `lease = false`, and 1 or 2 to a dead letter.
+--- Reading ACLs adds 1 to a client's first put (../restricted_root.lua), 1 to a take with `lease = false`
+--- (client/acl/copy.lua), and 3 to a dead letter (../side_folders.lua).
 local aside = require "zklua.recipes.queue.aside"
 local colon = require "zklua.base.colon"
 local clock = require "zklua.recipes.queue.clock"
@@ -37,6 +38,7 @@ local limits = require "zklua.recipes.queue.limit"
 local plain_hold = require "zklua.contender.held.acquire_grace"
 local readable = require "zklua.base.readable"
 local removal = require "zklua.recipes.queue.remove"
+local restricted_root = require "zklua.recipes.restricted_root"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -76,6 +78,7 @@ local function new(client, path, options)
     _client = client,
     _path = path,
     _place = place,
+    _roots = { path, place.items ~= path and place.items or nil },
     _key = table.concat({ client.prefix or "", path, type(dialect) == "table" and "/" .. dialect.prefix or dialect,
       tostring(client.keeps_parents) }, "\0"),
     _limit = options.limit,
@@ -99,6 +102,9 @@ local function new_item(self, options, call)
   items.check(layout, priority, delay)
   if delay and delay > 0 then
     clock.warn_of_date(self._client, delay)
+  end
+  message, code = select(2, restricted_root(self._client, self._roots, "put", call))
+  if delay and delay > 0 and not code then
     message, code = select(2, self._client.connection:settle("put", self._path, call.deadline, call.fail_fast))
     if not code then
       due, message, code = clock.due(self._client, delay, call.deadline, call.fail_fast)
@@ -342,10 +348,7 @@ function Queue:failed(options)
   local list, message, code = aside.list(self._client, self._place, self._client:deadline(options))
   if not list then
     return nil, message, code
-  elseif message and message ~= self._left_out then -- a program that polls gets it once
-    self._client.connection:log("warning", message)
   end
-  self._left_out = message
   return list
 end
 

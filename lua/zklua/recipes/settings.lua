@@ -7,7 +7,8 @@
 --- tree begins again with version 0. So was a record of the present version that has other data than the node.
 --- But if the last record has the node's data, the copy keeps its history: `publish` raises the node's version to it.
 ---
---- The history has the node's ACL (settings/history_acls.lua). If it refuses a publisher, only the node is written.
+--- The history has the node's ACL (settings/history_acls.lua). If it refuses a publisher, or that ACL is hidden,
+--- only the node is written.
 ---
 --- Guarantees: any other version that was published is in the history; two that publish at a time replace one
 --- another, and both are there. Followers are given no version after a newer one, and none that fails the
@@ -101,12 +102,17 @@ function Settings:history(options)
   elseif not data then
     return nil, stat, code
   end
-  local found, message, why = client:read_children(self._history, nil, limit, function(path, text, made)
+  local found = {}
+  local ok, message, why = client:read_children(self._history, nil, limit, function(path, text, made)
     local version = version_of(paths.name(path))
     local record = version and version <= stat.version and parse(version, text, made)
-    return record and (version < stat.version or record.data == data) and record
+    found[#found + 1] = record and (version < stat.version or record.data == data) and record or nil
+  end, function(path)
+    local version = version_of(paths.name(path))
+    found[#found + 1] = version and version < stat.version and readable.record({ version = version, unreadable = true })
+      or nil
   end)
-  if not found then
+  if not ok then
     return nil, message, why
   end
   if not found[1] or found[#found].version ~= stat.version then
@@ -209,7 +215,7 @@ local function try(self, data, head, wanted, limit, bare, refusal)
     transaction:create(path, data)
   end
   local value_operations = #transaction.operations
-  if not refusal then
+  if not (refusal or original.is_hidden) then
     if not versions then
       transaction:create(self._history, "", { acl = history_acls.of_parent(client, original) })
     end
@@ -234,10 +240,10 @@ local function try(self, data, head, wanted, limit, bare, refusal)
   done, message, code, index = acl_copy.commit(transaction, call)
   if index and index > value_operations and (code == "NOAUTH" or bare and code == "NOTEMPTY") then
     return try(self, data, head, wanted, limit, bare, ("%s at %s"):format(code, transaction.paths[index]))
-  elseif done and refusal then
+  elseif done and (refusal or original.is_hidden) then
+    refusal = original.is_hidden and select(2, acl_copy.refuse(original)) or refusal
     history_acls.warn(client, path, ("%s was published without a history record (%s)"):format(path, refusal))
   elseif done then
-    acl_copy.choose(client, original) -- for its warning, now that there is a copy
     sweep(client, bare and past or {}, limit)
   end
   return done and present + 1 or nil, message, code

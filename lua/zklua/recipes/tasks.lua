@@ -19,7 +19,7 @@
 ---
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
---- Costs: 11 requests for a task, about one for the cleanup of its result, one more for each report, and about five
+--- Costs: 12 requests for a task, about one for the cleanup of its result, one more for each report, and about five
 --- reads by each worker that could get it: see recipes/tasks/standby.lua.
 local acl_copy = require "zklua.client.acl.copy"
 local check = require "zklua.base.check"
@@ -38,11 +38,13 @@ local paths = require "zklua.base.path"
 local placement = require "zklua.recipes.tasks.placement"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
+local restricted_root = require "zklua.recipes.restricted_root"
 local retention = require "zklua.recipes.tasks.retention"
 local retry = require "zklua.contender.retry"
 local same = require "zklua.client.same_stat"
 local sequence = require "zklua.base.sequence"
 local shares = require "zklua.contender.shares"
+local side_folders = require "zklua.recipes.side_folders"
 local slots = require "zklua.recipes.tasks.slots"
 local standby = require "zklua.recipes.tasks.standby"
 local status = require "zklua.recipes.tasks.status"
@@ -67,6 +69,10 @@ local function new(client, path, options)
   for _, folder in ipairs({ "Tasks", "Workers", "Locks", "Status", "Failed" }) do
     self[folder] = paths.child(path, folder)
   end
+  self._folders = {
+    status = { path = self.Status, parent = self.Tasks, operator = "c.*r", needs_acl = true },
+    failed = { path = self.Failed, parent = self.Tasks, operator = "c.*r", needs_acl = true, has_letters = true },
+  }
   return setmetatable(self, Tasks)
 end
 
@@ -81,6 +87,14 @@ function Tasks:submit(kind, data, options)
     more[key] = value
   end
   local client, prefix = self._client, paths.child(self.Tasks, kind .. "-")
+  if more.acl == nil then
+    local call = client:limits(options, SUBMIT)
+    local ok, why, what = restricted_root(client, { self._path, self.Tasks }, "submit", call)
+    if not ok then
+      return nil, why, what
+    end
+    more.deadline, more.timeout = call.deadline, nil
+  end
   local path, message, code = client:create(prefix, data, more)
   if path and not core.split_sequence(path) then
     return nil, ("CONNECTIONLOSS: a task of kind %s was submitted, but it finished before its name could be recovered")
@@ -167,17 +181,21 @@ end
 function Tasks:retry(name, options)
   local client, failed = self._client, paths.named(self.Failed, name)
   local call = client:limits(options)
-  local acl_reply = acl_copy.request_original(client, failed, call)
+  local acl_reply = acl_copy.request_whole(client, failed, call)
+  local may_retry = side_folders.check_retry(client, self._folders.failed, call)
   local data, message, code = client:get(failed, call)
   local done, original
   if data then
     original, message, code = acl_reply()
   end
   if original then
+    message, code = select(2, may_retry())
+  end
+  if original and not code then
     call.repeatable = true
     done, message, code = acl_copy.commit(client:transaction():without_stats():delete(failed)
       :delete(paths.child(self.Status, name))
-      :create(paths.child(self.Tasks, name), data, { acl = acl_copy.choose(client, original) }), call)
+      :create(paths.child(self.Tasks, name), data, { acl = original.acl }), call)
   end
   return done and true, message, code
 end
@@ -221,18 +239,34 @@ local function balance_of(options)
   return options.policy and "members" or (options.tasks or math.huge) == math.huge and "joins"
 end
 
-local function prepare(self, worker)
+-- Creates the folders, which stay when they are empty. Below a restricted pool, `Tasks` is left to a client with a
+-- default ACL. A worker that may not create the others reports that with each task.
+---@return true|nil, string|nil message, string|nil code
+local function create_folders(self)
   local client = self._client
-  for _, folder in ipairs({ "Tasks", "Status", "Failed" }) do -- which stay when they are empty
-    local path = self[folder]
-    local ok, message, code =
-      retry.insist(client, "while creating " .. path, client.ensure, client, path, { deadline = client:never() })
-    if not ok then
-      return nil, message, code
-    end
+  local limit = { deadline = client:never(), fail_fast = false }
+  local ok, message, code = client:exists(self.Tasks, limit)
+  if ok == false and select(3, restricted_root(client, { self._path, self.Tasks }, "work", limit)) == "NOAUTH" then
+    return true
+  elseif not ok then
+    ok, message, code = client:ensure(self.Tasks, limit)
   end
-  worker.retention:tidy()
-  return true
+  if not ok then
+    return nil, message, code
+  end
+  ok, message, code = errand.prepare_folders(client, self._folders)
+  if ok or code == "NOAUTH" then
+    return true
+  end
+  return nil, message, code
+end
+
+local function prepare(self, worker)
+  local ok, message, code = retry.insist(self._client, "while creating " .. self.Tasks, create_folders, self)
+  if ok then
+    worker.retention:tidy()
+  end
+  return ok, message, code
 end
 
 --- Works until `close`: true; or nil, message, code.
@@ -273,7 +307,7 @@ function Tasks:work(options)
     local kind = ledger.kind_of(name)
     worker.retention:tidy()
     return errand.run(client, worker, { name = name, kind = kind }, { task = paths.child(self.Tasks, name),
-      status = paths.child(self.Status, name), failed = paths.child(self.Failed, name) },
+      status = paths.child(self.Status, name), failed = paths.child(self.Failed, name), folders = self._folders },
       handlers[kind] or handlers["*"], held)
   end, grace)
 end

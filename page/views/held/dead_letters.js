@@ -9,7 +9,8 @@ const PAGE = 20; // dead letters in an answer
 
 /**
  * @typedef {{ text: string, size: number, shown: number }} Excerpt  `text` is the first `shown` bytes, escaped
- * @typedef {{ name: string, path: string, created: string, since: number, data: Excerpt, reason: Excerpt }} Letter
+ * @typedef {{ name: string, path: string, created: string, since: number, data: Excerpt, reason: Excerpt,
+ *   unreadable?: true }} Letter  an unreadable one has only a name and a path
  */
 
 /**
@@ -95,6 +96,9 @@ export function dead_letters(page) {
 
   /** @param {Letter} letter */
   function card(letter) {
+    if (letter.unreadable) {
+      return h("article", null, h("div", { class: "line" }, path(letter.path), h("small", null, "no permission")));
+    }
     return h("article", null,
       h("div", { class: "line" }, path(letter.path), h("small", null, "failed ", since(letter.since), " ago"),
         page.write && h("span", { class: "actions" }, button(letter, "Retry", "Requeued"),
@@ -110,15 +114,14 @@ export function dead_letters(page) {
       const found = await get(`dead_letters?${new URLSearchParams({ queue, from: String(from) })}`);
       if (request === requests) {
         ({ from, total } = found);
-        const last = Math.min(from + PAGE, total), unread = last - from - found.letters.length;
+        const last = Math.min(from + PAGE, total);
         fill(range, total > 0 && `${count(from + 1)}–${count(last)} of ${count(total)}, newest first`,
           total > found.dated && ` among the ${count(found.dated)} last enqueued`);
         tools.hidden = total === 0;
         newer.hidden = older.hidden = total <= PAGE && from === 0;
         newer.ariaDisabled = String(from === 0); // `disabled` would drop the keyboard focus
         older.ariaDisabled = String(last === total);
-        fill(list, found.letters.map(card),
-          unread > 0 && h("p", { class: "note" }, `${count(unread)} cannot be read.`));
+        fill(list, found.letters.map(card));
       }
     } catch (error) {
       version = null;

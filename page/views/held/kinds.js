@@ -72,9 +72,9 @@ function once(job) {
 }
 
 function tasks(thing) {
-  const { failed = 0, running = 0, waiting = 0 } = thing.states || {};
+  const { failed = 0, running = 0, waiting = 0, unknown = 0 } = thing.states || {};
   const states = [failed && `${count(failed)} failed`, running && `${count(running)} running`,
-    waiting && `${count(waiting)} waiting`].filter(Boolean);
+    waiting && `${count(waiting)} waiting`, unknown && `${count(unknown)} unreadable`].filter(Boolean);
   return { who: thing.holders[0] && labels(thing, thing.holders, thing.holders.length + thing.unread),
     since: oldest(thing.holders), rest: states.join(", "), is_wanted: waiting > 0, is_bad: failed > 0 };
 }

@@ -51,7 +51,8 @@ function row(thing, one, role, time, page, data) {
 function tasks(list) {
   return h("table", { class: "stack", "aria-label": "tasks" }, h("tbody", null, list.map((task) =>
     h("tr", null, h("td", { class: task.state === "failed" && "problem" }, task.state), h("td", null, task.name),
-      h("td", null, task.worker), h("td", null, task.state !== "running" && task.reason || task.text)))));
+      h("td", null, task.worker),
+      h("td", null, task.unreadable ? "no permission" : task.state !== "running" && task.reason || task.text)))));
 }
 
 /**

@@ -65,7 +65,7 @@ local COPYING = [[
   local names = { assert(pool:submit("pay", "secret task", { acl = "creator" })),
     (assert(pool:submit("pay", "secret task", { acl = "creator" }))) }
   local worker = zk.spawn(pool.work, pool, { tries = 1, settle = 0,
-    handlers = { pay = function() return nil, "no" end } })
+    handlers = { pay = function() return nil, "secret reason" end } })
   for _, name in ipairs(names) do
     assert(select(3, pool:result(name, 60)) == "EXHAUSTED")
   end
@@ -281,20 +281,23 @@ describe("a copy of restricted data", function()
     assert.same({ "secret", "NOAUTH" }, { (ann:get("/to")), (select(3, stranger:get("/to"))) })
   end)
 
-  it("is reported by each command that leaves it out as an unreadable dead letter", function()
-    local queue = ann:queue("/q")
+  it("makes each command fail that cannot read it as a dead letter, after the others", function()
+    local queue, shell = ann:queue("/q"), commands.new(us:connect_string())
+    finally(function() shell:close() end)
     assert(ann:create("/q/qn-", "secret", { sequential = true, parents = true, acl = "creator" }))
     assert(queue:put("public") and assert(queue:take()):fail("no") and assert(queue:take()):fail("no"))
-    local shell = commands.new(us:connect_string())
-    for _, line in ipairs({ { "queue", "failed", "/q" }, { "queue", "retry", "/q" },
-      { "queue", "discard", "--all", "/q" } }) do
+    local function check(line, stdout, outcome)
       local result = shell:run(line)
-      assert.same({ 0, line[4] and "" or "/q-failed/qn-0000000001\tno\tpublic\n" }, { result.code, result.stdout })
-      assert.matches("warning: NOAUTH: left out 1 unreadable dead letter in /q%-failed; .*%-%-auth", result.stderr)
+      assert.same({ 1, stdout }, { result.code, result.stdout })
+      assert.matches("NOAUTH: 1 of 2 dead letters could not be " .. outcome .. ": .*qn%-0000000000.*%-%-auth",
+        result.stderr)
     end
-    local result = shell:run({ "queue", "retry", "/q", "qn-0000000000" })
-    shell:close()
-    assert.equal(1, result.code)
-    assert.matches("NOAUTH: .*nothing was changed", result.stderr)
+    local public = "/q-failed/qn-0000000001\tno\tpublic\n"
+    check({ "queue", "failed", "/q" }, "/q-failed/qn-0000000000\t(no permission)\t\n" .. public, "read")
+    assert.matches('"unreadable":true', shell:run({ "--json", "queue", "failed", "/q" }).stdout, 1, true)
+    check({ "queue", "retry", "/q", "qn-0000000000", "qn-0000000001" }, public, "retried")
+    assert(assert(queue:take()):fail("no"))
+    check({ "queue", "discard", "--all", "/q" }, (public:gsub("1", "2")), "discarded")
+    assert.same({ "qn-0000000000" }, us:children("/q-failed"))
   end)
 end)

@@ -1,57 +1,14 @@
 -- The copies that recipes make of restricted data: client/acl/copy.lua. cli/verbs/restricted_spec.lua has the commands.
-local acl_text = require("zklua.client.acl_text")
-local acls = require("zklua.client.acl")
 local company = require("support.company")
 local items = require("zklua.recipes.queue.items")
-
-local OPEN = "world:anyone:cdrwa"
+local users = require("support.users")
 
 describe("a copy of a restricted node", function()
   local us, zk = company.for_each(before_each, after_each)
-  local ann, bob, stranger, warnings
-
-  local function options_of(user, more)
-    more = more or {}
-    more.auth = user and { { "digest", user .. ":secret" } }
-    more.log = function(level, text) warnings[#warnings + 1] = level == "warning" and text or nil end
-    return more
-  end
-
-  local function warned()
-    assert(zk.sleep(0)) -- `log` runs in a task of its own
-    return warnings
-  end
-
-  local function client(user, more)
-    return us:client(options_of(user, more))
-  end
-
-  -- "ann:cdrwa,world:r" as a list of entries.
-  local function acl(text)
-    local list = {}
-    for name, perms in text:gmatch("(%a+):(%a+)") do
-      list[#list + 1] = name == "world" and zk.acl.world(perms) or name == "host" and zk.acl.ip("127.0.0.1", perms)
-        or zk.acl.digest(name, "secret", perms)
-    end
-    return list
-  end
-
-  local function acl_of(path, c)
-    local text = acl_text.format(acl_text.decode(acls.encode((assert((c or ann):get_acl(path))))))
-    return text == OPEN and "open"
-      or (text:gsub("digest:(%a+):[^:]+", "%1"):gsub(":anyone", ""):gsub("ip:[^:]+", "host"))
-  end
-
-  local function only_child(path)
-    local names = assert(ann:children(path))
-    assert.equal(1, #names)
-    return path .. "/" .. names[1]
-  end
-
-  before_each(function()
-    warnings = {}
-    ann, bob, stranger = client("ann"), client("bob"), client()
-  end)
+  local ann, bob, stranger
+  local known = users.for_each(us, before_each, function(...) ann, bob, stranger = ... end)
+  local acl, acl_of, client, only_child = known.acl, known.acl_of, known.client, known.only_child
+  local options_of, warned = known.options_of, known.warned
 
   describe("in a queue", function()
     local function put(text, name, data)
@@ -99,7 +56,7 @@ describe("a copy of a restricted node", function()
     it("costs a leased take nothing, and one without a lease a pipelined request", function()
       local c, proxy = us:proxied()
       local queue = c:queue("/q")
-      assert(queue:put("a") and queue:put("b") and assert(queue:take(30)):done())
+      assert(ann:queue("/q"):put_all({ "a", "b" }) and assert(queue:take(30)):done())
       assert.is_nil(select(2, proxy:take_counts()).get_acl)
       proxy:change("request", "get_acl", function(frame) -- counts from here on, and holds every reply
         proxy:take_counts()
@@ -143,17 +100,29 @@ describe("a copy of a restricted node", function()
       { queue = "world:cdrwa", item = "ann:rwa,bob:ra,eve:a", letter = "ann:cdrwa,bob:cdra,eve:a",
         again = "ann:cdrwa,bob:ra,eve:a" },
       { queue = "ann:cdrwa,bob:cr,eve:r", item = "world:r", letter = "world:r,ann:cd,bob:cd" },
-      { queue = "ann:cdrw,bob:cr", item = "world:ra", letter = "world:cdra", warnings = 1 },
-      { queue = "world:r,ann:cd,bob:c", item = "world:r", letter = "world:cdr", warnings = 1 },
+      { queue = "ann:cdrw,bob:cr,world:d", item = "world:ra", letter = "world:cdra" },
+      { queue = "ann:cdrw,bob:cr", item = "world:r,ann:rwa,bob:ra", letter = "world:r,ann:cdrwa,bob:cdra",
+        again = "world:r,ann:cdrwa,bob:ra", folder = "ann:cdrwa,bob:cdr" },
     }) do
       it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
         assert(ann:create("/q", "", { acl = acl(case.queue) }))
+        assert(not case.folder or ann:create("/q-failed", "", { acl = acl(case.folder) }))
         put(case.item)
         assert(assert(ann:queue("/q"):take(30)):fail("no"))
         assert.equal(case.letter, acl_of(only_child("/q-failed")))
         assert(assert(bob:queue("/q"):failed())[1]:release())
         assert.equal("secret", assert(ann:queue("/q"):peek()).data)
-        assert.same({ case.again or case.item, case.warnings or 0 }, { acl_of(only_child("/q")), #warned() })
+        assert.same({ case.again or case.item, 0 }, { acl_of(only_child("/q")), #warned() })
+      end)
+    end
+
+    for _, queue in ipairs({ "ann:cdrw,bob:cr", "world:r,ann:cd,bob:c" }) do
+      it("is not made of a read-only item, if every client would have to be its user: " .. queue, function()
+        assert(ann:create("/q", "", { acl = acl(queue) }))
+        put("world:r")
+        assert.matches("^NOAUTH: cannot copy the ACL of /q, .*permission a",
+          (select(2, assert(ann:queue("/q"):take(30)):fail("no"))))
+        assert.same({ 1, {} }, { ann:queue("/q"):size(), us:children("/q-failed") })
       end)
     end
 
@@ -162,7 +131,7 @@ describe("a copy of a restricted node", function()
       put("ann:cdrwa,bob:r")
       assert(assert(ann:queue("/q"):take(30)):fail("no"))
       assert(assert(bob:queue("/q"):failed())[1]:done())
-      assert.same({}, us:children("/q-failed"))
+      assert.same({}, (ann:children("/q-failed")))
     end)
 
     it("is not made if the item's or the queue's ACL cannot be read for another reason", function()
@@ -172,7 +141,7 @@ describe("a copy of a restricted node", function()
       local item = assert(c:queue("/q"):take(30))
       for nth = 1, 2 do
         proxy:fail_reply("get_acl", -1, nth)
-        proxy:fail_reply("get_acl", -1, nth) -- the second attempt
+        proxy:fail_reply("get_acl", -1, 2 * nth - 1) -- the second attempt, which follows the request for the folder
         assert.equal("SYSTEMERROR", (select(3, item:fail("no"))))
       end
       assert.same({}, us:children("/q-failed"))
@@ -209,29 +178,51 @@ describe("a copy of a restricted node", function()
       assert.equal("ann:cdrwa,bob:cdrwa", acl_of(only_child("/q-failed")))
     end)
 
-    it("is open, with one warning, if the server hides a digest from the worker", function()
-      local queue = bob:queue("/q", { lease = false })
-      for _ = 1, 3 do
-        put("ann:cdrwa,bob:r")
+    it("is left to another worker by one without the permission a", function()
+      put("ann:cdrwa,bob:cdrw,cid:cdrwa")
+      local runs = 0
+      local function work(c)
+        return c:queue("/q"):each(function()
+          runs = runs + 1
+          return nil, "no"
+        end, { tries = 1, wait = 0 })
       end
-      assert(assert(queue:take(30)):done())
-      assert.same({}, warned())
-      assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
-      assert.equal(1, #warned())
-      assert.matches("/q/qn%-0000000001, .*admin permission", warned()[1])
-      assert.equal("open", acl_of("/q-failed/qn-0000000002"))
+      work(bob)
+      assert.matches("is skipped, because it cannot be dead%-lettered: NOAUTH: .*permission a", warned()[#warned()])
+      assert.same({ 1, {} }, { ann:queue("/q"):size(), us:children("/q-failed") })
+      assert(work(client("cid")))
+      assert.same({ 1, "ann:cdrwa,bob:cdrw,cid:cdrwa" }, { runs, acl_of(only_child("/q-failed")) })
+      local letter = assert(bob:queue("/q"):failed())[1]
+      assert.matches("^NOAUTH: .*permission a", (select(2, letter:release())))
+      assert.equal(0, ann:queue("/q"):size())
     end)
 
-    it("is left out of the list of a client that may not read it, with a warning", function()
+    it("is not needed by a worker without that permission whose job succeeds", function()
+      put("ann:cdrwa,bob:r")
+      assert(assert(bob:queue("/q"):take(30)):done())
+      assert.same({ 0, {} }, { ann:queue("/q"):size(), warned() })
+    end)
+
+    it("must be possible for a take without a lease, which otherwise leaves the item", function()
+      put("ann:cdrwa,bob:r")
+      put("world:cdrwa", nil, "public")
+      local queue, seen = bob:queue("/q", { lease = false }), {}
+      assert.matches("^NOAUTH: .*/q/qn%-0000000000, .*permission a", (select(2, queue:take(30))))
+      assert(queue:each(function(item) seen[#seen + 1] = item.data end, { wait = 0 }))
+      assert.same({ { "public" }, "secret" }, { seen, assert(ann:queue("/q"):take(30)).data })
+    end)
+
+    it("is marked in the list of a client that may not read it", function()
       put("ann:cdrwa")
       put("world:cdrwa", nil, "public")
       local queue = ann:queue("/q")
       assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
       assert.equal("open", acl_of("/q-failed/qn-0000000001"))
-      queue = stranger:queue("/q")
-      local list = assert(queue:failed() and queue:failed())
-      assert.same({ 1, "public", 1 }, { #list, list[1].data, #warned() })
-      assert.matches("left out 1 unreadable dead letter in /q-failed", warned()[1], 1, true)
+      local list = assert(stranger:queue("/q"):failed())
+      assert.same({ 2, "/q-failed/qn-0000000000", true, "public" },
+        { #list, list[1].path, list[1].unreadable, list[2].data })
+      assert.same({}, { list[1].data, list[1].reason, list[2].unreadable })
+      assert.same({ "NOAUTH", "NOAUTH" }, { (select(3, list[1]:release())), (select(3, list[1]:done())) })
     end)
   end)
 
@@ -259,6 +250,82 @@ describe("a copy of a restricted node", function()
       assert.equal("open", fail("world:cdrwa"))
       assert.equal("world:r", fail("world:r"))
       assert.equal("ann:cdrwa", fail("ann:cdrwa"))
+    end)
+
+    local function work(c, handler, id)
+      local pool = c:tasks("/pool")
+      zk.spawn(pool.work, pool, { id = id, tries = 1, settle = 0, handlers = { pay = handler } })
+      return pool
+    end
+
+    local function submit(text)
+      return assert(ann:tasks("/pool"):submit("pay", "secret", { acl = acl(text) }))
+    end
+
+    for _, text in ipairs({ "ann:cdrwa,bob:cdrwa", "ann:cdrwa,bob:ra", "ann:cdrwa,world:r" }) do
+      it("includes the progress and the result, whatever another client puts there: " .. text, function()
+        local name, seen = submit(text), {}
+        local status = "/pool/Status/" .. name
+        local function plant()
+          assert(stranger:delete(status, { missing_ok = true }) and stranger:create(status, "", { parents = true }))
+        end
+        plant()
+        local pool = work(text:find("bob") and bob or ann, function(task)
+          seen[1] = acl_of(status)
+          plant()
+          seen[2] = assert(task:report("half")) and acl_of(status)
+          plant()
+          return "result"
+        end)
+        assert.equal("result", (ann:tasks("/pool"):result(name, 30)))
+        assert.same({ text, text, text }, { seen[1], seen[2], acl_of(status) })
+        assert.equal(text:find("bob:ra") and 0 or 1, assert(ann:exists(status)).version) -- for the order of retention
+        pool:close()
+      end)
+    end
+
+    for _, text in ipairs({ "world:cdrwa", "ann:cdrwa,bob:cdrwa" }) do
+      it("follows a change of the task's ACL during its run, from " .. text, function()
+        local name = submit(text)
+        local pool = work(ann, function(task)
+          assert(task:report("public") and ann:set_acl("/pool/Tasks/" .. name, "creator"))
+          return "result"
+        end)
+        assert.equal("result", (pool:result(name, 30)))
+        assert.equal("ann:cdrwa", acl_of("/pool/Status/" .. name))
+        pool:close()
+      end)
+    end
+
+    it("is left to another worker by one without the permission a, which does not run the task", function()
+      local name, runs = submit("ann:cdrwa,bob:cdrw,cid:cdrwa"), {}
+      local function handler(id)
+        return function()
+          runs[#runs + 1] = id
+          return id
+        end
+      end
+      local first = work(bob, handler("bob"), "bob")
+      assert.matches("cannot run pay%-0+: NOAUTH: .*permission a", us:eventually(function() return warned()[1] end))
+      assert.same({}, us:children("/pool/Status"))
+      local second = work(client("cid"), handler("cid"), "cid")
+      assert.same({ "cid", { "cid" } }, { ann:tasks("/pool"):result(name, 30), runs })
+      assert(first:close() and second:close())
+    end)
+
+    it("is marked in the list of a client that may not read it", function()
+      fail("ann:cdrwa")
+      local done, running, started = submit("ann:cdrwa"), submit("ann:cdrwa"), false
+      local pool = work(ann, function(task)
+        started = started or task.name == running
+        return task.name == done or zk.sleep(60)
+      end)
+      assert(pool:result(done, 30) and us:eventually(function() return started end))
+      local function entry(name, state) return { name = name, kind = "pay", state = state, unreadable = true } end
+      assert.same({ entry("pay", "failed"), entry(done, "done"), entry(running, "unknown") },
+        stranger:tasks("/pool"):list())
+      assert.matches("^NOAUTH", (select(2, stranger:tasks("/pool"):retry("pay"))))
+      pool:close()
     end)
   end)
 
@@ -314,9 +381,16 @@ describe("a copy of a restricted node", function()
       publish(bob, "five")
       local values = {}
       for i, version in ipairs(assert(bob:settings("/s"):history())) do
-        values[i] = version.data
+        values[i] = version.unreadable and version.version or version.data
       end
-      assert.same({ "three", "four", "five" }, values)
+      assert.same({ 0, 1, "three", "four", "five" }, values)
+    end)
+
+    it("is skipped, with one warning, by a publisher without the permission a", function()
+      restrict("ann:cdrwa,bob:cdrw")
+      assert.same({ 1, 2, "two" }, { publish(bob, "one"), publish(bob, "two"), (ann:get("/s")) })
+      assert.same({ {}, 1 }, { (ann:children("/s")), #warned() })
+      assert.matches("without a history record .*permission a", warned()[1])
     end)
 
     it("is skipped if the publisher may list the history, but not write it", function()

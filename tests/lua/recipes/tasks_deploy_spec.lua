@@ -451,13 +451,13 @@ describe("a pool of tasks", function()
       assert.same({ long, last }, results())
     end)
 
-    it("reads few large ones, keeps a dead letter's status, and deletes unreadable ones first", function()
+    it("reads few large ones, keeps a dead letter's status, and ranks unreadable ones by their submission", function()
       local received
       local process = start("main", function(zk)
         local c = assert(zk.connect())
         assert(c:ensure("/app/Status/job-0000000099") and c:ensure("/app/Failed/job-0000000099"))
         for i = 40, 1, -1 do
-          local acl = i == 1 and zk.acl.world("w") or nil
+          local acl = (i == 1 or i == 40) and zk.acl.world("w") or nil
           local path = assert(c:create(("/app/Status/job-%010d"):format(i), "", { acl = acl }))
           assert(c:set(path, ("x"):rep(100000)))
         end
@@ -466,11 +466,11 @@ describe("a pool of tasks", function()
       end)
       pass(10)
       assert.equal(0, process.status, process.failure)
-      assert.same({ "job-0000000002", "job-0000000003", "job-0000000099" }, results())
+      assert.same({ "job-0000000002", "job-0000000040", "job-0000000099" }, results())
       assert.is_true(received < 11 * 100000, received)
     end)
 
-    it("costs at most 16 requests for a task, including the deletion of its large result", function()
+    it("costs at most 17 requests for a task, including the deletion of its large result", function()
       local requests = 0
       local process = start("main", function(zk)
         local c, submitter = assert(zk.connect()), assert(zk.connect()):tasks("/app")
@@ -486,7 +486,7 @@ describe("a pool of tasks", function()
       end)
       pass(20)
       assert.equal(0, process.status, process.failure)
-      assert.is_true(requests <= 16 * 100, requests / 100)
+      assert.is_true(requests <= 17 * 100, requests / 100)
     end)
 
     it("keeps those that were submitted last in a copy, where the order of completion is lost", function()

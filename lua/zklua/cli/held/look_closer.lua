@@ -6,7 +6,7 @@ local paths = require "zklua.base.path"
 
 local SHOWN_MAX = 100 -- tasks of a place; all are counted
 
-local STATES = { "failed", "running", "waiting" } -- what a person has to see comes first
+local STATES = { "failed", "running", "unknown", "waiting" } -- what a person has to see comes first
 
 -- How the tasks of a place stand, beside what `c:inspect` tells of its workers.
 local function add_tasks(client, thing)

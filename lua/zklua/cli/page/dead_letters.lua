@@ -20,7 +20,7 @@ local METHODS = { retry = "release", retry_all = "release", discard = "done" }
 
 local M = {}
 
--- Returns one dead letter; false if it is missing or unreadable.
+-- Returns one dead letter; false if it is missing.
 ---@param client zklua.Client
 ---@param queue string
 ---@param name string
@@ -102,6 +102,8 @@ function M.list(page, query)
     letter, message, code = read(page.client, query.queue, name)
     if letter == nil then
       return nil, message, code
+    elseif letter and letter.unreadable then
+      letters[#letters + 1] = { name = name, path = letter.path, unreadable = true }
     elseif letter then
       letters[#letters + 1] = { name = name, path = letter.path, created = core.format_zxid(letter._stat.czxid),
         since = letter._stat.ctime / 1000, data = excerpt(letter.data, SHOWN_MAX),
@@ -129,10 +131,10 @@ end
 ---@return { name: string }|nil, string|nil message, string|nil code
 local function act(client, request)
   local letter, message, code = read(client, request.queue, request.name)
-  if letter and (not request.created or core.format_zxid(letter._stat.czxid) == request.created) then
-    message, code = select(2, letter[METHODS[request.action]](letter))
-  elseif letter == false and client:exists(paths.child(request.queue .. "-failed", request.name)) ~= false then
+  if letter and letter.unreadable then
     message, code = ("no permission to read the dead letter %s"):format(request.name), "NOAUTH"
+  elseif letter and (not request.created or core.format_zxid(letter._stat.czxid) == request.created) then
+    message, code = select(2, letter[METHODS[request.action]](letter))
   elseif letter ~= nil then
     code = "LOST"
   end

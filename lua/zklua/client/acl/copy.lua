@@ -1,9 +1,10 @@
 --- The rule for a node that zklua fills with another node's data: the copy has no more readers or writers than its
 --- original. So the copy gets the original's ACL, also an open one, and never overwrites a node with a wider ACL.
 ---
---- A recipe's copy gets the client's default ACL instead if that was passed to zk.connect, or if the server hides the
---- original's ACL. The delayed retry of a leased item ignores both, as do the commands (cli/trees/late_acls.lua): they
---- make no copy if the ACL is hidden.
+--- A client that cannot read the whole ACL makes no copy: a part of it would lock the other users out.
+---
+--- A recipe's copy gets the `acl` that was passed to zk.connect instead, if any. The delayed retry of a leased item
+--- ignores that, as do the commands (cli/trees/late_acls.lua).
 local acl_text = require "zklua.client.acl_text"
 local acls = require "zklua.client.acl"
 local pipelines = require "zklua.client.pipeline"
@@ -21,6 +22,8 @@ local M = {}
 ---@field path string
 ---@field acl zklua.LetteredEntry[]|nil  nil if it is hidden or was not read, or if the node is missing
 ---@field stat zklua.Stat|nil
+---@field world string|nil  the permissions that every client is known to have; nil unless the node exists and was read
+---@field is_missing boolean|nil
 ---@field is_hidden boolean|nil  the client may not read the whole ACL
 ---@field is_incomplete boolean|nil  a hidden digest is left out of `acl`, because it only concerns children
 
@@ -47,9 +50,12 @@ end
 ---@param stat zklua.Stat
 ---@return zklua.OriginalAcl
 local function original_of(path, list, stat)
-  local acl, is_hidden, is_incomplete = {}, false, false
+  local acl, world, is_hidden, is_incomplete = {}, "", false, false
   for _, entry in ipairs(list) do
     local perms = acl_text.perms(entry)
+    if entry.scheme == "world" then
+      world = ("cdrwa"):gsub("[^ " .. world .. perms .. "]", "")
+    end
     if acl_text.is_masked(entry) then
       is_hidden, is_incomplete = is_hidden or perms:find("[rwa]") ~= nil, true
     elseif perms ~= "" then
@@ -57,7 +63,7 @@ local function original_of(path, list, stat)
     end
   end
   is_hidden = is_hidden or not acl[1]
-  return { path = path, acl = not is_hidden and acl or nil, stat = stat, is_hidden = is_hidden,
+  return { path = path, acl = not is_hidden and acl or nil, stat = stat, world = world, is_hidden = is_hidden,
     is_incomplete = is_incomplete }
 end
 
@@ -77,8 +83,10 @@ function M.request(client, path, limit)
     end
     if code and not ANSWERS[code] then
       return nil, stat, code
+    elseif code == "NOAUTH" then
+      return { path = path, world = "", is_hidden = true }
     end
-    return code and { path = path, is_hidden = code == "NOAUTH" } or original_of(path, list, stat)
+    return code and { path = path, is_missing = true } or original_of(path, list, stat)
   end
 end
 
@@ -94,18 +102,29 @@ function M.request_original(client, path, limit)
   return M.request(client, path, limit)
 end
 
---- Returns the ACL for a copy; nil means the client's default. Warns once if the original's ACL is hidden.
----@param client zklua.Client
+--- Returns the error for an ACL that is hidden.
 ---@param original zklua.OriginalAcl
----@return zklua.LetteredEntry[]|nil
-function M.choose(client, original)
-  local connection = client.connection
-  if original.is_hidden and not connection.told_of_hidden_acl then
-    connection.told_of_hidden_acl = true
-    connection:log("warning", ("cannot read the whole ACL of %s, so a copy may allow more than its original; grant "
-      .. "this client the admin permission. Further such copies are not reported"):format(original.path))
+---@return nil, string message, string code
+function M.refuse(original)
+  return nil, ("NOAUTH: cannot copy the ACL of %s, whose password hashes the server hides from this client; grant it "
+    .. "the permission a (admin) there"):format(original.path), "NOAUTH"
+end
+
+--- As `request_original`, but the function fails if the ACL is hidden. Its `acl` is then the copy's; nil means the
+--- client's default.
+---@param client zklua.Client
+---@param path string
+---@param limit zklua.CallOptions
+---@return zklua.AclReply
+function M.request_whole(client, path, limit)
+  local reply = M.request_original(client, path, limit)
+  return function()
+    local original, message, code = reply()
+    if original and original.is_hidden then
+      return M.refuse(original)
+    end
+    return original, message, code
   end
-  return original.acl
 end
 
 ---@param acl zklua.LetteredEntry[]|nil

@@ -62,6 +62,8 @@ local function delete(item, limit, how, id)
     local generation
     generation, message, code = generations.read(place, lease.generation)
     lease.generation = generation or lease.generation
+  elseif code == "NONODE" and paths.parent(failed) == place.failed then
+    return nil -- `more` creates it
   elseif code == "NONODE" and transaction.operations[index][1] == "create" then
     message, code = select(2, retry.ensure(client, paths.parent(failed), limit.deadline))
   elseif code == "NONODE" or code == "NOAUTH" and (failed == item._counted or failed == item._failure_path) then
@@ -118,7 +120,7 @@ end
 local function try(item, limit, how, needs_look)
   local id, why, failure, original
   local acl_reply = how.needs_acl and (not needs_look and item._node.acl_reply
-    or acl_copy.request_original(item._client, item._path, limit))
+    or acl_copy.request_whole(item._client, item._path, limit))
   if item._lease.may_have_id then
     id, why, failure = ids.of_item(item._place, item._node.name, item._czxid, limit)
   end

@@ -2,56 +2,64 @@
 --- look at and to give back.
 local acl_copy = require "zklua.client.acl.copy"
 local colon = require "zklua.base.colon"
-local errors = require "zklua.base.errors"
 local exhausted = require "zklua.contender.parents.sequence_overflow"
 local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local same = require "zklua.client.same_stat"
+local side_folders = require "zklua.recipes.side_folders"
 local uuid = require "zklua.base.uuid"
 
 local CUT_SIZES, CUT_MARK = { 4096, 100, 0 }, "[cut]" -- bytes of a reason that does not fit, and what follows them
-local ANYONE_DELETES = { { scheme = "world", id = "anyone", perms = "d" } }
 
 local FailedItem = {}
 FailedItem.__index = FailedItem
 
 local aside = {}
 
+---@param place zklua.QueuePlace
+---@return zklua.SideFolder
+local function folder_of(place)
+  return { path = place.failed, parent = place.items, operator = "r", has_letters = true }
+end
+
 -- Returns the ACL of a dead letter whose item has `acl`. Workers and operators must create and delete its child, so the
 -- item's writers and named readers get `c` and `d`. If every client may read the item, the queue's users get them too:
--- `world` only if it could delete the item, or if the queue's ACL is hidden.
-local function letter_acl(item, acl, limit)
-  local list, needs_queue = {}, false
+-- `world` only if it could delete the item.
+---@param acl zklua.LetteredEntry[]
+---@param queue zklua.OriginalAcl
+---@return zklua.LetteredEntry[]|nil acl, string|nil message, string|nil code
+local function letter_acl(acl, queue)
+  local list, needs_queue, has_user = {}, false, false
   for _, entry in ipairs(acl) do
     local is_user = entry.perms:find(entry.scheme == "world" and "w" or "[rw]")
     acl_copy.grant(list, entry, entry.perms .. (is_user and "cd" or ""))
     needs_queue = needs_queue or not is_user and entry.perms:find("r") and not entry.perms:find("cd")
+    has_user = has_user or is_user
   end
-  if not needs_queue then
-    return list
+  if needs_queue and (queue.world or has_user and "" or "d"):find("d") then
+    acl_copy.grant(list, { scheme = "world", id = "anyone" }, "cd")
+  elseif needs_queue and not has_user and (queue.is_hidden or queue.is_incomplete) then
+    return acl_copy.refuse(queue)
   end
-  local queue, message, code = acl_copy.request(item._client, item._place.items, limit)()
-  if not queue then
-    return nil, message, code
-  end
-  queue = queue.is_incomplete and { path = queue.path, is_hidden = true } or queue
-  for _, entry in ipairs(acl_copy.choose(item._client, queue) or ANYONE_DELETES) do
-    acl_copy.grant(list, entry, entry.perms:find(entry.scheme == "world" and "d" or "[cd]") and "cd" or "")
+  for _, entry in ipairs(needs_queue and queue.acl or {}) do
+    acl_copy.grant(list, entry, entry.scheme ~= "world" and entry.perms:find("[cd]") and "cd" or "")
   end
   return list
 end
 
---- Adds the operations that put an item aside. Returns the transaction, or nil, message, code.
----@param limit zklua.CallOptions  for reading the queue's ACL
+--- Prepares `PATH-failed`, and adds the operations that put an item aside. If they fail with NONODE, call it again.
+--- Returns the transaction, or nil, message, code.
+---@param limit zklua.CallOptions  for that folder
 function aside.add(transaction, item, reason, limit)
   local name = paths.name(item._path)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
-  local acl, letter, message, code = acl_copy.choose(item._client, item._original_acl), nil, nil, nil
-  if acl then
-    letter, message, code = letter_acl(item, acl, limit)
+  local acl, letter = item._original_acl.acl, nil
+  local queue, message, code = side_folders.prepare(item._client, folder_of(item._place), limit)
+  if queue and acl then
+    letter, message, code = letter_acl(acl, queue)
   end
   return not code and transaction:without_stats():create(item._aside, item._data, { acl = letter })
     :create(item._aside .. "/reason", reason, { acl = acl }) or nil, message, code
@@ -92,8 +100,7 @@ local function way_back(place, name)
   return paths.child(place.items, items.split(place.layout, aside.item_name(name)) or items.name(place.layout))
 end
 
---- What was put aside of a queue, in order; {} when nothing ever was. If unreadable dead letters are left out, the
---- second result is a warning.
+--- What was put aside of a queue, in order; {} when nothing ever was.
 ---@param place zklua.QueuePlace
 ---@param names string[]|nil  read only these children; those that are missing are left out
 ---@return zklua.FailedItem[]|nil, string|nil message, string|nil code
@@ -108,28 +115,29 @@ function aside.list(client, place, deadline, names)
   for i, name in ipairs(names) do
     reasons[i] = name .. "/reason"
   end
-  local reason_of, is_denied, denied, found = {}, {}, 0, nil
-  found, message, code = client:read_children(path, reasons, limit, function(at, reason)
+  local reason_of, by_path, list, ok = {}, {}, {}, nil
+  local function deny(at)
+    by_path[at] = { unreadable = true, path = at, _path = at }
+  end
+  ok, message, code = client:read_children(path, reasons, limit, function(at, reason)
     reason_of[paths.parent(at)] = reason
   end, function(at)
-    is_denied[paths.parent(at)], denied = true, denied + 1
+    deny(paths.parent(at))
   end)
-  if not found then
-    return nil, message, code
+  if ok then
+    ok, message, code = client:read_children(path, names, limit, function(at, data, stat)
+      local parts, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
+      by_path[at] = reason and { data = parts and parts[1] or data, reason = reason, path = at, _data = data,
+        _path = at, _stat = stat, _place = place, _new_item = way_back(place, paths.name(at)) } or by_path[at]
+    end, deny)
   end
-  found, message, code = client:read_children(path, names, limit, function(at, data, stat)
-    local list, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
-    return reason and setmetatable({ data = list and list[1] or data, reason = reason, path = at, _client = client,
-      _data = data, _path = at, _stat = stat, _place = place,
-      _new_item = way_back(place, paths.name(at)) }, FailedItem)
-  end, function(at)
-    denied = denied + (is_denied[at] and 0 or 1)
-  end)
-  if found and denied > 0 then
-    message = ("NOAUTH: left out %d unreadable dead letter%s in %s; %s"):format(denied, denied == 1 and "" or "s", path,
-      errors.ADVICE.NOAUTH)
+  for _, name in ipairs(names) do
+    local letter = by_path[paths.child(path, name)]
+    if letter then
+      letter._client, list[#list + 1] = client, setmetatable(letter, FailedItem)
+    end
   end
-  return found, message, code
+  return ok and list, message, code
 end
 
 local function gone(self)
@@ -140,7 +148,8 @@ end
 -- make it again, or with message and code.
 local function try(self, back, limit)
   local client, read = self._client, { deadline = limit.deadline }
-  local acl_reply = back and acl_copy.request_original(client, self._path, read)
+  local acl_reply = back and acl_copy.request_whole(client, self._path, read)
+  local may_retry = back and side_folders.check_retry(client, folder_of(self._place), read)
   local stat, why, what = client:exists(self._path, read)
   if stat == nil then
     return nil, why, what
@@ -150,10 +159,13 @@ local function try(self, back, limit)
   local transaction = client:transaction():without_stats():delete(self._path .. "/reason"):delete(self._path)
   if back then
     local original, message, code = acl_reply()
-    if not original then
+    if original then
+      message, code = select(2, may_retry())
+    end
+    if code then
       return nil, message, code
     end
-    local acl = acl_copy.choose(client, original) -- readers had `c` and `d` only for the child `reason`
+    local acl = original.acl -- readers had `c` and `d` only for the child `reason`
     transaction:create(self._new_item, self._data, { sequential = true,
       acl = acl and acl_copy.children_for_writers(acl) })
   end
@@ -175,6 +187,8 @@ local function finish(self, options, back)
   local ok, message, code = client.connection:settle(back and "release" or "done", self._path, deadline)
   if not ok then
     return nil, message, code
+  elseif not self._stat then
+    return client.connection:failed("NOAUTH", nil, "get", self._path)
   end
   return retry.persist(client, client:present_session(), "while requeuing or deleting " .. self._path, try, self, back,
     { deadline = deadline, repeatable = true })
@@ -193,7 +207,8 @@ function FailedItem:done(options)
 end
 
 function FailedItem:__tostring()
-  return ("failed item %s: %s"):format(self._path, readable.words(tostring(self.reason)))
+  return ("failed item %s: %s"):format(self._path, self.unreadable and "(no permission)"
+    or readable.words(tostring(self.reason)))
 end
 
 colon(FailedItem, "failed_item")

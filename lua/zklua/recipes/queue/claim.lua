@@ -115,7 +115,7 @@ function Claims:read(claims)
   local client, place, reads, limit = self.client, self.place, {}, { deadline = self.client:never(), fail_fast = false }
   for i, claim in ipairs(claims) do
     local path = paths.child(place.items, claim.name)
-    claim.acl_reply = self.needs_acls and acl_copy.request_original(client, path, limit) or nil
+    claim.acl_reply = self.needs_acls and acl_copy.request_whole(client, path, limit) or nil
     reads[3 * i - 2] = { "get", path }
     reads[3 * i - 1] = { "get", claim.path }
     reads[3 * i] = { "get", paths.child(place.tries, claim.name) }

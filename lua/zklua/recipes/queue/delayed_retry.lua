@@ -37,7 +37,7 @@ local function replace(item, delay)
   if not (stat and original) then
     return code == "NONODE" or nil, message, code
   elseif original.is_hidden then
-    return nil, "the server shows the digests in its ACL only to a client with the permission ADMIN"
+    return acl_copy.refuse(original)
   elseif not original.acl then -- another client has deleted the item
     return true
   end

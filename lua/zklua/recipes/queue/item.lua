@@ -1,6 +1,5 @@
 --- An item that a consumer has taken from a queue, and the ways to finish it.
 local acknowledge = require "zklua.recipes.queue.acknowledge"
-local acl_copy = require "zklua.client.acl.copy"
 local aside = require "zklua.recipes.queue.aside"
 local attempt_counts = require "zklua.recipes.queue.worker.attempt_counts"
 local final_writes = require "zklua.contender.held.final_writes"
@@ -118,7 +117,8 @@ end
 ---@return table|nil taken, string|nil message, string|nil code
 function Item:_take_for_good()
   local _, taken, message, code = self._client.runtime:shield(acknowledge.take_for_good, self)
-  self._lease.consumer.fault = code == "NOTEMPTY" and { name = self._node.name, message = message } or nil
+  local is_fault = code == "NOTEMPTY" or code == "NOAUTH" and not self._original_acl -- it could not be requeued
+  self._lease.consumer.fault = is_fault and { name = self._node.name, message = message } or nil
   return taken, message, code
 end
 
@@ -136,7 +136,7 @@ function Item:_unpack()
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
     ok, message, code = acknowledge.conclude(self, { needs_acl = true, more = function(transaction)
-      local options = { sequential = true, acl = acl_copy.choose(client, assert(self._original_acl)) }
+      local options = { sequential = true, acl = assert(self._original_acl).acl }
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), options)
       end

@@ -98,7 +98,7 @@ function UnleasedItem:release(options)
       client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
     end
     local path, message, code = create_below(client, place.items, client:limits().deadline, function()
-      local acl = acl_copy.choose(client, self._original_acl)
+      local acl = self._original_acl.acl
       local made, result, reason = client:create(prefix, self._data, { sequential = true, acl = acl })
       acl = reason == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl) or nil
       if acl then
@@ -131,22 +131,21 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function UnleasedItem:fail(reason)
   check.value(reason, "string", "reason")
-  return finish_taken(self, function(place, client)
+  return finish_taken(self, function(_, client)
     client.runtime:must_wait("item:fail")
-    local function add()
-      return aside.fit(reason, function(text)
-        local transaction, message, code = aside.add(client:transaction(), self, text, client:limits())
+    local ok, message, code
+    repeat
+      ok, message, code = aside.fit(reason, function(text)
+        local transaction, why, failure = aside.add(client:transaction(), self, text, client:limits())
         if not transaction then
-          return nil, message, code
+          return nil, why, failure
         end
         return acl_copy.commit(transaction) --[[@as any]]
       end)
-    end
-    local ok, message, code = create_below(client, place.failed, client:never(), add)
-    if code == "NODEEXISTS" then
-      aside.rename(self)
-      ok, message, code = create_below(client, place.failed, client:never(), add)
-    end
+      if code == "NODEEXISTS" then
+        aside.rename(self)
+      end
+    until code ~= "NODEEXISTS" and code ~= "NONODE"
     return ok, message, code
   end)
 end

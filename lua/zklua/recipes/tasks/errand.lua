@@ -7,6 +7,9 @@
 ---
 --- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
 --- on a node's czxid, so that is read before each attempt to delete the task.
+---
+--- The status of a restricted task has the task's ACL. Each write replaces it, since another client could have put an
+--- open node in its place.
 local acl_copy = require "zklua.client.acl.copy"
 local bookkeeping = require "zklua.contender.held.final_writes"
 local by_caller = require "zklua.base.by_caller"
@@ -14,8 +17,9 @@ local call_handler = require "zklua.recipes.tasks.handler"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
-local paths = require "zklua.base.path"
+local parents = require "zklua.contender.parents"
 local retry = require "zklua.contender.retry"
+local side_folders = require "zklua.recipes.side_folders"
 local status = require "zklua.recipes.tasks.status"
 
 local STEADY = 600 -- seconds of an attempt, after which the task's earlier deaths no longer count
@@ -46,7 +50,7 @@ local REFUSED = 1 -- seconds until a task that cannot start is released; a polic
 ---@field is_suspect boolean  the last of them was to be the last, and has ended in a death
 ---@field reason string
 ---@field worker string
----@field stat zklua.Stat  of the status, which the first attempt has created
+---@field stat zklua.Stat  of the status, which the first attempt has created unless the task is restricted
 
 -- What a handler is given.
 local TaskInHand = {}
@@ -56,9 +60,23 @@ local M = {}
 
 -- What is noted ------------------------------------------------------------------------------------
 
+--- Creates `Status` and `Failed`, or restricts them.
+---@param client zklua.Client
+---@param folders { status: zklua.SideFolder, failed: zklua.SideFolder }
+---@return any ok, string|nil message, string|nil code
+function M.prepare_folders(client, folders)
+  client = parents.client_for(client, false)
+  local ok, message, code = side_folders.prepare(client, folders.status, { deadline = client:never() })
+  if not ok then
+    return nil, message, code
+  end
+  return side_folders.prepare(client, folders.failed, { deadline = client:never() })
+end
+
 -- Reads all there is of it: true; false when the task has gone; nil, message, code.
 local function read(self)
   local places, client = self._places, self._client
+  local acl_reply = acl_copy.request_whole(client, places.task, { deadline = client:never() })
   local results, message, code = client:read_parts({ { "get", places.task }, { "get", places.status },
     { "get", places.failed } }, { deadline = client:never() })
   if not results then
@@ -80,47 +98,77 @@ local function read(self)
   if self._noted and self._noted.of ~= core.format_zxid(self._czxid) then
     self._noted = nil -- of another with this name
   end
-  return true
+  self._original, message, code = acl_reply()
+  return self._original and true, message, code
 end
 
 -- After these somebody has changed what we knew.
 local CHANGED = { NONODE = true, NODEEXISTS = true, BADVERSION = true }
 
--- One attempt of `note`.
-local function write(self, state, data)
+-- Returns the task's ACL; false if the task has gone. A restricted one is read for each write, which would otherwise
+-- undo a `setAcl -R`.
+---@param stat zklua.Stat|nil  of the task, if it was read just now
+---@return zklua.OriginalAcl|false|nil original, string|nil message, string|nil code
+local function original_acl(self, stat)
+  local client, original, message, code = self._client, self._original, nil, nil
+  local known = original and original.stat
+  if not original or original.is_missing
+    or known and (known.czxid ~= self._tried or stat and stat.aversion ~= known.aversion) then
+    original, message, code = acl_copy.request_whole(client, self._places.task, { deadline = client:never() })()
+  end
+  self._original = original and (not original.acl or acl_copy.is_open(original.acl)) and original or nil
+  local is_gone = original and (original.is_missing or original.stat and original.stat.czxid ~= self._tried)
+  return not is_gone and original, message, code
+end
+
+-- One attempt of `note`. A result is created and then set, if the ACL allows that: see retention.lua.
+---@param is_read_only boolean|nil
+local function write(self, state, data, is_read_only)
   local places, client = self._places, self._client
+  local limit = { deadline = client:never() }
   local transaction = self.held:transaction():without_stats()
-  local is_over = state == "done" or state == "failed"
+  local is_over, original, stat = state == "done" or state == "failed", {}, nil
+  local ok, message, code, index
   if is_over and not self.held._over then -- otherwise the commit fails at once, without a connection too
-    local limit = { deadline = client:never() }
-    local acl_reply = state == "failed" and acl_copy.request_original(client, places.task, limit)
-    local stat, message, code = client:exists(places.task, limit)
-    if stat == nil then
-      return nil, message, code
-    elseif not stat or stat.czxid ~= self._tried then
-      return false
+    stat, message, code = client:exists(places.task, limit)
+    if not stat or stat.czxid ~= self._tried then
+      return stat and false, message, code
     end
+  end
+  if not self.held._over then
+    original, message, code = original_acl(self, stat)
+    if not original then
+      return original, message, code
+    end
+  end
+  if stat then
     transaction:delete(places.task, { version = stat.version })
-    if acl_reply then
-      local original, why, what = acl_reply()
-      if not original then
-        return nil, why, what
-      end
-      acl_copy.store(transaction, client, { path = places.failed, data = self._data,
-        acl = acl_copy.choose(client, original), exists = self._there[places.failed] }, limit)
-    end
   else
     transaction:check(places.task)
   end
-  transaction[self._there[places.status] and "set" or "create"](transaction, places.status, data)
-  local ok, message, code, index = acl_copy.commit(transaction,
+  if stat and state == "failed" then
+    acl_copy.store(transaction, client, { path = places.failed, data = self._data, acl = original.acl,
+      exists = self._there[places.failed] }, limit)
+  end
+  local acl = not acl_copy.is_open(original.acl) and original.acl or nil
+  local is_set = acl and state == "done" and not is_read_only or not acl and self._there[places.status]
+  if acl and self._there[places.status] then
+    transaction:delete(places.status)
+  end
+  if acl or not is_set then
+    transaction:create(places.status, is_set and "" or data, { acl = acl })
+  end
+  if is_set then
+    transaction:set(places.status, data)
+  end
+  ok, message, code, index = acl_copy.commit(transaction,
     { repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
-  if code == "NONODE" and index and index > 1 then -- the folders may have been deleted
-    for _, path in ipairs({ places.status, places.failed }) do
-      local made, why, what = client:ensure(paths.parent(path), { deadline = client:never() })
-      if not made then
-        return nil, why, what
-      end
+  if code == "NOAUTH" and acl and is_set then
+    return write(self, state, data, true)
+  elseif code == "NONODE" and index and index > 1 then -- the folders may have been deleted
+    local made, why, what = M.prepare_folders(client, places.folders)
+    if not made then
+      return nil, why, what
     end
   end
   return ok and true, message, code
@@ -304,7 +352,7 @@ end
 --- Makes at most one attempt at a task under `held`: true; or nil, message, code.
 ---@param worker zklua.TaskWorker
 ---@param task { name: string, kind: string }
----@param places { task: string, status: string, failed: string }  paths
+---@param places { task: string, status: string, failed: string, folders: table }  paths, and the side folders
 ---@param handler function|string[]
 function M.run(client, worker, task, places, handler, held)
   local self = setmetatable({ name = task.name, kind = task.kind, held = held, _client = client,

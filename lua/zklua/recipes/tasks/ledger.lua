@@ -68,11 +68,17 @@ function ledger.list(client, places, call, without_results)
       all[name] = true
     end
   end
-  local ok
+  local denied, ok = {}, nil
   ok, message, code = client:read_children(places.Status, sorted_keys(sets.Status), call, function(path, data, stat)
     local name = paths.name(path)
     noted[name], written[name], started[name] = data, stat.mzxid, sets.Tasks[name]
+  end, function(path)
+    denied[paths.name(path)] = true
   end)
+  if ok and next(denied) and not sets.Failed then
+    ok, message, code = ledger.names_in(client, places, { "Failed" }, call)
+    sets.Failed = ok and ok.Failed
+  end
   local workers = sorted_keys(sets.Workers)
   for _, name in ipairs(workers) do
     sets.Workers[name] = 0 -- its czxid, if it may be read
@@ -91,7 +97,9 @@ function ledger.list(client, places, call, without_results)
     return nil, message, code
   end
   for _, name in ipairs(sorted_keys(all)) do
-    list[#list + 1] = describe_task(name, sets, noted[name], written[name], czxids[name])
+    list[#list + 1] = denied[name] and { name = name, kind = ledger.kind_of(name), unreadable = true,
+      state = sets.Tasks[name] and "unknown" or sets.Failed[name] and "failed" or "done" }
+      or describe_task(name, sets, noted[name], written[name], czxids[name])
   end
   return readable.record(list)
 end

@@ -47,7 +47,8 @@ function retention.new(client, places, limit)
 end
 
 -- The paths of these results, the last completed first. A completion changes a node that exists, so an unchanged node
--- is a copy. Copies, and nodes that the client may not read, count as the oldest, in the order of their submission.
+-- is a copy. Copies count as the oldest, in the order of their submission. A node that the client may not read keeps
+-- its place in the order of all submissions.
 -- A multi-read saves requests but carries the data, so large results get one `exists` each.
 ---@param client zklua.Client
 ---@param places { Status: string }
@@ -68,11 +69,18 @@ local function by_completion(client, places, names)
   if not stats.read(client, list, known, client:limits().deadline) then
     return nil
   end
+  local numbers, readable = {}, {}
   for _, path in ipairs(list) do
     local stat = known[path] or {}
-    order[path] = (stat.version or 0) > 0 and stat.mzxid or select(2, core.split_sequence(path)) - 2 ^ 32
+    numbers[path] = select(2, core.split_sequence(path))
+    order[path] = stat.version and (stat.version > 0 and stat.mzxid or numbers[path] - 2 ^ 32)
+    readable[#readable + 1] = order[path] and path
   end
-  table.sort(list, function(a, b) return order[a] > order[b] end)
+  table.sort(readable, function(a, b) return order[a] < order[b] end)
+  table.sort(list, function(a, b) return numbers[a] > numbers[b] end)
+  for i, path in ipairs(list) do
+    list[i] = order[path] and table.remove(readable) or path
+  end
   return list, known
 end
 

@@ -295,7 +295,8 @@ describe("failed jobs in a browser #once", function()
     assert(client:set_acl("/bulk-failed/qn-0000002090", { { scheme = "world", id = "anyone", perms = "w" } }))
     assert(client:create("/bulk", ""))
     open(writer, "/bulk")
-    browser:shows("1–20 of 2,101, newest first among the 2,000 last enqueued.-again.*1 cannot be read", ".letters")
+    browser:shows("1–20 of 2,101, newest first among the 2,000 last enqueued.-again.*qn%-0000002090%s*no permission",
+      ".letters")
     local page = reader:json("dead_letters?queue=/bulk&from=1999").letters
     assert.same({ "101", "100", "82" }, { page[1].data.text, page[2].data.text, page[20].data.text })
     browser:click(".letters button", "Retry all")

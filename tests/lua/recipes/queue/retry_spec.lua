@@ -235,7 +235,7 @@ describe("a delayed retry", function()
       assert.equal(path, assert(queue:take()).path)
       between(30, 30.2, zk.now() - began)
     end)
-    assert.matches("digests in its ACL", table.concat(logged))
+    assert.matches("permission a", table.concat(logged))
   end)
 
   it("leaves no mark of a crash on an item whose lease it keeps", function()

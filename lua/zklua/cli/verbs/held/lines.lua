@@ -96,7 +96,8 @@ local function tasks_row(thing)
   local workers, states = #thing.holders + thing.unread, thing.states
   return { thing.path, plural(workers, "worker", "workers"),
     states and states.failed > 0 and when.count(states.failed) .. " failed" or "",
-    states and ("%s waiting, %s running"):format(when.count(states.waiting), when.count(states.running)) or "active" },
+    states and ("%s waiting, %s running"):format(when.count(states.waiting), when.count(states.running))
+      .. (states.unknown > 0 and (", %s unreadable"):format(when.count(states.unknown)) or "") or "active" },
     labels(thing, thing.holders, workers)
 end
 

@@ -21,7 +21,7 @@ To requeue a failed task, call `c:tasks(PATH):retry(NAME)` in the console.]],
   text = function(thing, _, sh)
     local text = { lines.details(thing, sh.screen) }
     for _, task in ipairs(thing.tasks or {}) do
-      local more = task.state == "failed" and task.reason
+      local more = task.unreadable and "(no permission)" or task.state == "failed" and task.reason
         or task.state == "waiting" and task.tries > 0 and ("attempt %d has failed: %s"):format(task.tries,
           task.reason or "its worker died")
         or task.text

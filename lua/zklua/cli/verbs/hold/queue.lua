@@ -346,12 +346,12 @@ the exit status is 1.
 Confirmation: on a `production` server, `remove` and `discard` ask for confirmation in the console,
 and warn elsewhere, unless --yes is given.
 
-ACLs: a new item is open to all clients, whatever the queue's ACL is, unless you set a default ACL:
-ZKLUA_ACL=creator, or `acl` in rc.lua. A dead letter or a requeued item is as restricted as the
-item.
+ACLs: a new item gets the default ACL: ZKLUA_ACL, or `acl` in rc.lua. Without one it is open to all
+clients, so `put` refuses a restricted queue. A dead letter or a requeued item is as restricted as
+the item; copying an ACL with passwords needs the permission a on it.
 
-Unreadable dead letters: `failed`, `retry` and `discard` leave out those that you may not read, with
-a warning. If you name one, nothing is changed and the exit status is 1.
+Unreadable dead letters: `failed` marks those that you may not read, and `retry` and `discard` skip
+them. They finish the others, and then exit with status 1.
 
 An ID has 1 to 200 bytes. For a duplicate, `put --id` prints the path of the existing item and exits
 with status 75.
@@ -400,6 +400,6 @@ uses them, so that the server deletes these nodes.]],
     elseif args.action == "take" then
       return record.data, not sh.screen.tty and values.ends_itself(record.data)
     end
-    return ("%s\t%s\t%s"):format(record.path, record.reason, record.data)
+    return ("%s\t%s\t%s"):format(record.path, record.reason or "(no permission)", record.data or "")
   end,
 }

@@ -1,10 +1,10 @@
 --- The actions `queue failed`, `queue retry` and `queue discard`.
-local advice = require "zklua.cli.shell.advice"
 local aside = require "zklua.recipes.queue.aside"
 local paths = require "zklua.base.path"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local METHODS = { retry = "release", discard = "done" }
+local OUTCOMES = { failed = "read", retry = "retried", discard = "discarded" }
 
 -- Returns the dead letters with these names or paths, each once and in their own order.
 ---@param list zklua.FailedItem[]
@@ -49,11 +49,7 @@ return function(sh, queue, args)
     aside.list(place.client, place, place.client:deadline(), args.names and children_of(args.names))
   if not list then
     return nil, message, code
-  elseif message and args.names then
-    return nil, message .. "; nothing was changed", "NOAUTH"
-  end
-  sh:warn(message and advice(message))
-  if args.names then
+  elseif args.names then
     local unknown
     list, unknown = select_named(list, args.names)
     if not list then
@@ -61,16 +57,26 @@ return function(sh, queue, args)
         :format(args.path, unknown), "NONODE"
     end
   end
-  local method = METHODS[args.action]
+  local method, denied, reason = METHODS[args.action], 0, nil
   for _, item in ipairs(list) do
+    message, code = nil, nil
     if method then
       message, code = select(2, item[method](item))
+    elseif item.unreadable then
+      message, code = select(2, place.client.connection:failed("NOAUTH", nil, "get", item.path))
     end
-    if code and (code ~= "LOST" or args.names) then -- LOST: another client has requeued or deleted it
+    if code == "NOAUTH" then
+      denied, reason = denied + 1, reason or message
+    elseif code and (code ~= "LOST" or args.names) then -- LOST: another client has requeued or deleted it
       return nil, message, code
-    elseif not code or args.action == "retry" then
-      sh:emit({ path = item.path, data = item.data, reason = item.reason })
     end
+    if not (method and code) or code == "LOST" and args.action == "retry" then
+      sh:emit({ path = item.path, data = item.data, reason = item.reason, unreadable = item.unreadable })
+    end
+  end
+  if reason then
+    return nil, ("NOAUTH: %d of %d dead letter%s could not be %s: %s"):format(denied, #list, #list == 1 and "" or "s",
+      OUTCOMES[args.action], (reason:gsub("^NOAUTH: ", ""))), "NOAUTH"
   end
   return true
 end
