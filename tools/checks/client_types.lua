@@ -221,7 +221,7 @@ function Runtime.warn_now(runtime, message) end
 ---@field request_max integer
 ---@field report fun(self: zklua.Connection, message: string, trace: string|nil)
 ---@field root_checks table<string, zklua.RootCheck>|nil  see recipes/restricted_root.lua
----@field root_check_count integer
+---@field root_check_count integer|nil
 ---@field acl_setting string|nil  names the setting that `acl` comes from; nil if it was passed to zk.connect
 ---@field ephemerals table<string, boolean>  by path: whether the program has created it
 ---@field resumed_at number  see session/after_idle.lua

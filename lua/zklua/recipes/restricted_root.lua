@@ -60,14 +60,16 @@ local function start(client, roots, key, fail_fast)
   if not connection.root_checks or connection.root_check_count == KNOWN_MAX then
     connection.root_checks, connection.root_check_count = {}, 0
   end
-  local checks = connection.root_checks
+  local checks = assert(connection.root_checks)
   checks[key], connection.root_check_count = check, connection.root_check_count + 1
   client.runtime:daemon(function()
     read(client, roots, check)
     checks[key] = not check.code and check or nil
     wake_in_order(client, check)
   end):on_end(function()
-    checks[key] = not (check.waiting and checks[key] == check) and checks[key] or nil -- the host has killed it
+    if check.waiting and checks[key] == check then -- the host has killed the task
+      checks[key] = nil
+    end
   end)
   return check
 end
