@@ -402,7 +402,7 @@ function Held:_lose_because(reason)
   {
     name = "notes-without-the-lock", trial = "tasks",
     what = "a worker records a task's state without checking that it still owns the task",
-    { file = "lua/zklua/recipes/tasks/errand.lua",
+    { file = "lua/zklua/recipes/tasks/records.lua",
       from = "local transaction = self.held:transaction()", to = "local transaction = client:transaction()" },
   },
   {

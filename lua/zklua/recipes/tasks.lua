@@ -38,6 +38,7 @@ local paths = require "zklua.base.path"
 local placement = require "zklua.recipes.tasks.placement"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
+local records = require "zklua.recipes.tasks.records"
 local restricted_root = require "zklua.recipes.restricted_root"
 local retention = require "zklua.recipes.tasks.retention"
 local retry = require "zklua.contender.retry"
@@ -254,7 +255,7 @@ local function create_folders(self)
   if not ok then
     return nil, message, code
   end
-  ok, message, code = errand.prepare_folders(client, self._folders)
+  ok, message, code = records.prepare_folders(client, self._folders)
   if ok or code == "NOAUTH" then
     return true
   end
