@@ -231,9 +231,11 @@ static bool set_watch(const struct zkl_read *read, int list, struct zkl_slice pa
         ZKL_WATCHES_RECURSIVE,
     };
     const struct zkl_tree *tree = &read->server->tree;
-    int32_t event = 0;
-    if (list < 3) event = missed_event(tree, list, zkl_tree_find(tree, path), read->request->zxid);
+    const struct zkl_node *node = list < 3 ? zkl_tree_find(tree, path) : NULL;
+    int32_t event = list < 3 ? missed_event(tree, list, node, read->request->zxid) : 0;
     if (event == 0) return zkl_read_watch(read, path, kinds[list]);
+    /* As for a connected client, the watch is used up. A deleted node has no ACL to check. */
+    if (node != NULL && !zkl_read_allowed(read, node, ZKL_READ)) return true;
     zkl_reply_watch(read->connection, event, path, -1);
     return read->connection->phase == ZKL_CONNECTION_OPEN;
 }

@@ -23,6 +23,14 @@ static inline struct zkl_reply_header zkl_read_header(const struct zkl_read *rea
     return header;
 }
 
+static inline bool zkl_read_allowed(const struct zkl_read *read, const struct zkl_node *node,
+                                    int32_t permissions)
+{
+    return read->server->options.skip_acl ||
+           zkl_acls_allow(read->server->tree.acls, node->acl, permissions,
+                          &read->connection->identities);
+}
+
 /* reads.c: what a client may ask for. */
 enum {
     ZKL_OPERATION_FIRST = ZKL_OP_CLOSE_SESSION,

@@ -357,6 +357,23 @@ describe("watches", function()
         c:brief())
     end)
 
+    for _, name in ipairs({ "set_watches", "set_watches2" }) do
+      it("reports a missed event only to a client that may read the node: " .. name, function()
+        local login = { scheme = "digest", data = "u:p" }
+        assert.are.equal("OK", writer:code("auth", login))
+        for _, path in ipairs({ "/old", "/parent", "/changed" }) do
+          write("set_acl", { path = path, acl = { { permissions = 31, scheme = "auth", id = "" } } })
+        end
+        local lists = { { "/changed", "/gone" }, { "/old" }, { "/parent", "/gone" }, {}, {} }
+        assert.are.same({ "deleted /gone", "deleted /gone", "-8 0" }, brief(set_again(name, lists)))
+        assert.are.equal(0, h.server:count().watches)
+        c = h:attach()
+        c:send("auth", login) -- clients do not wait for its reply
+        assert.are.same({ "-4 0", "changed /changed", "deleted /gone", "created /old", "children /parent",
+          "deleted /gone", "-8 0" }, brief(set_again(name, lists)))
+      end)
+    end
+
     it("sets persistent ones without looking", function()
       local answers = set_again("set_watches2", { {}, {}, {}, { "/changed" }, { "/none" } })
       assert.are.same({ "-8 0" }, brief(answers))

@@ -326,6 +326,8 @@ known.unsent = {
     "To Apache it is a path, or fails the multi as a whole; we refuse it." },
   { "paths and tokens that are null or not UTF-8 in sync, setWatches and sasl",
     "Java gives other bytes back than it read, or closes the connection." },
+  { "a standard watch in setWatches on a node that may not be read",
+    "Apache reports the missed event before 3.9.6; later releases and zklua do not." },
   { "a multiRead of several nodes with an answer above 4 MiB and jute.maxbuffer", "We refuse it: -5." },
   { "lists of ACLs of more entries than we keep", "Ours have a limit: -114." },
   { "a handshake longer than 1 KiB", "We close such a connection." },

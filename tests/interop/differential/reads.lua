@@ -119,7 +119,8 @@ local function watch_list(g, connection, mode)
   local list = {}
   for _ = 1, g.random:below(4) do
     local path = arguments.any_path(g)
-    if not is_ill_formed(path) and claim(connection, path, mode) then
+    local is_filtered = mode == "standard" and model.guarded(path) -- by Apache only since 3.9.6
+    if not is_ill_formed(path) and not is_filtered and claim(connection, path, mode) then
       list[#list + 1] = path
     end
   end
