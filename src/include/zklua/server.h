@@ -430,6 +430,8 @@ int zkl_server_command(struct zkl_server *server, struct zkl_slice name, bool ma
                        struct zkl_clock clock, struct zkl_buffer *json);
 /* The names there are; NULL behind the last. */
 const char *zkl_server_command_name(size_t index);
+/* Whether the answer to this command contains paths of nodes. */
+bool zkl_server_command_has_paths(struct zkl_slice name);
 /* What is counted and measured, as text for Prometheus, appended to `page`. ZKL_E_NOMEM: it may have a part. */
 int zkl_server_metrics(struct zkl_server *server, struct zkl_clock clock, struct zkl_buffer *page);
 /* Whether clients are served now, and may write. */

@@ -73,11 +73,12 @@ void zkl_cfg_check_admin(struct zkl_cfg_reader *reader, bool is_named)
                     "admin.enableServer=true");
     }
     if (!admin->is_served || admin->port < 0 || admin->address[0] != '\0') return;
-    zkl_cfg_say(reader, ZKL_CFG_NOTE,
-                "any client that can reach this host can read node names, client addresses and "
-                "settings on port %d; set admin.serverAddress=127.0.0.1 to allow local access "
-                "only",
-                admin->port);
+    zkl_cfg_say(
+        reader, ZKL_CFG_NOTE,
+        "any client that can reach this host can read client addresses and settings on port %d, "
+        "and node names unless the server requires authentication; set "
+        "admin.serverAddress=127.0.0.1 to allow local access only",
+        admin->port);
 }
 
 /* Whether Prometheus can read figures. */

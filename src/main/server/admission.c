@@ -196,6 +196,10 @@ int zkl_admission_plan(struct zkl_plan *plan, bool open)
     drop_empty_jaas(&plan->cfg.logins);
     note_invisible_credentials(&plan->cfg);
     if (plan->users != NULL) offer_sasl(plan);
+    bool needs_certificate = plan->tls.cert != NULL && plan->tls.verify == ZKL_TLS_REQUIRED &&
+                             open_address(plan) == NULL;
+    plan->admin.hides_paths = plan->users != NULL || plan->cfg.logins.schemes[0] != '\0' ||
+                              needs_certificate;
     const char *address = open ? NULL : open_address(plan);
     if (address == NULL) return ZKL_EXIT_OK;
     if (plan->users != NULL) {

@@ -238,9 +238,10 @@ static int plan_http(struct zkl_plan *plan, const char *address)
     zkl_plan_http(plan, host, (int)strtol(colon + 1, NULL, 10),
                   ZKL_TOPIC_COMMANDS | ZKL_TOPIC_METRICS);
     if (zkl_listen_address_is_local(address)) return ZKL_EXIT_OK;
-    zkl_complain("note: any client that can reach %s can read node names, client addresses and "
-                 "settings there",
-                 address);
+    zkl_complain(
+        "note: any client that can reach %s can read client addresses and settings there, and "
+        "node names unless the server requires authentication",
+        address);
     return ZKL_EXIT_OK;
 }
 

@@ -117,17 +117,18 @@ static const struct command {
     const char *names[NAMES_MAX]; /* the first is the one that an answer has */
     void (*say)(struct zkl_text *text);
     enum {
-        ANSWERS = 1, /* also while no client is let in */
-        LISTS = 2,   /* the answer grows with what there is */
-        CHANGES = 4, /* which its caller and the list of words have to permit: the last name */
-        ENSEMBLE = 8 /* there has to be one */
+        ANSWERS = 1,  /* also while no client is let in */
+        LISTS = 2,    /* the answer grows with what there is */
+        CHANGES = 4,  /* which its caller and the list of words have to permit: the last name */
+        ENSEMBLE = 8, /* there has to be one */
+        PATHS = 16    /* the answer has paths of nodes */
     } flags;
 } COMMANDS[] = {
     { { "configuration", "config", "conf" }, zkl_say_conf, 0 },
     { { "connection_stat_reset", "crst" }, zkl_reset_connections, CHANGES },
     { { "connections", "cons" }, zkl_say_cons, LISTS },
     { { "dirs" }, zkl_say_dirs, 0 },
-    { { "dump" }, zkl_say_dump, LISTS },
+    { { "dump" }, zkl_say_dump, LISTS | PATHS },
     { { "environment", "env", "envi" }, zkl_say_envi, ANSWERS },
     { { "get_trace_mask", "gtmk" }, say_trace_mask, ANSWERS },
     { { "hash" }, zkl_say_hash, LISTS },
@@ -141,8 +142,8 @@ static const struct command {
     { { "stats", "stat" }, say_stats, LISTS },
     { { "voting_view" }, zkl_say_voting_view, 0 },
     { { "watch_summary", "wchs" }, zkl_say_wchs, 0 },
-    { { "watches", "wchc" }, zkl_say_wchc, LISTS },
-    { { "watches_by_path", "wchp" }, zkl_say_wchp, LISTS },
+    { { "watches", "wchc" }, zkl_say_wchc, LISTS | PATHS },
+    { { "watches_by_path", "wchp" }, zkl_say_wchp, LISTS | PATHS },
     { { "zabstate" }, say_zab_state, ANSWERS },
 };
 
@@ -164,6 +165,12 @@ static const struct command *find_command(struct zkl_slice asked)
 const char *zkl_server_command_name(size_t index)
 {
     return index < sizeof COMMANDS / sizeof COMMANDS[0] ? COMMANDS[index].names[0] : NULL;
+}
+
+bool zkl_server_command_has_paths(struct zkl_slice name)
+{
+    const struct command *command = find_command(name);
+    return command != NULL && (command->flags & PATHS);
 }
 
 /* NULL: it is answered. */

@@ -27,6 +27,12 @@ static const struct zkl_http_refusal
                        "a superuser, or restrict / and give this identity all permissions on it" },
     NOT_NAMED = { 403, "not a superuser, and the ACL of / does not name this identity with all "
                        "permissions: check the credentials, or add the identity with cdrwa" },
+    WEB_PAGE = { 403,
+                 "'Authorization: ip' is not accepted from what may be a web page: send the "
+                 "header 'Host: localhost' or use the server's IP address, and send no Origin" },
+    UNVERIFIED = { 401,
+                   "authentication required to list paths: send the header 'Authorization: digest "
+                   "USER:PASSWORD' of a superuser or of a user in the server's password file" },
     THROTTLED = { 429, "too many failed attempts from this address: try again in a second" },
     NO_MEMORY = { 503, "out of memory: try again later" };
 
@@ -119,12 +125,17 @@ static const struct zkl_http_refusal *authenticate(struct zkl_server *server,
 /* Only the identity of the header counts, which is the last one: the address does not make up for
  * a wrong password. */
 static const struct zkl_http_refusal *authorize(const struct zkl_server *server,
+                                                enum zkl_http_content content, bool may_be_web_page,
                                                 const struct zkl_identities *identities)
 {
     if (identities->super) return NULL;
-    if (server->options.skip_acl) return &SKIPS_ACLS;
     const struct zkl_identity *claimed = ZKL_LIST_ELEMENT(identities->list.previous,
                                                           const struct zkl_identity, link);
+    bool is_address = zkl_slice_is(zkl_identity_scheme(claimed), "ip");
+    if (content == ZKL_HTTP_PATHS)
+        return is_address || server->options.digest_users.size == 0 ? &UNVERIFIED : NULL;
+    if (server->options.skip_acl) return &SKIPS_ACLS;
+    if (is_address && may_be_web_page) return &WEB_PAGE;
     struct zkl_vector root = zkl_acls_list(server->tree.acls, server->tree.root->acl);
     if (zkl_snapshot_acl_allows(root, zkl_identity_scheme(claimed), zkl_identity_id(claimed))) {
         return NULL;
@@ -133,17 +144,21 @@ static const struct zkl_http_refusal *authorize(const struct zkl_server *server,
 }
 
 static const struct zkl_http_refusal *decide(struct zkl_server *server,
+                                             enum zkl_http_content content,
                                              const struct zkl_http_credentials *credentials,
                                              struct zkl_identities *identities)
 {
     const struct zkl_login_attempt attempt = { server, &credentials->peer, identities, 0 };
     if (zkl_login_is_throttled(&attempt)) return &THROTTLED;
     const struct zkl_http_refusal *refusal = authenticate(server, credentials, identities);
-    if (refusal == NULL) refusal = authorize(server, identities);
+    if (refusal == NULL)
+        refusal = authorize(server, content, credentials->may_be_web_page, identities);
     if (refusal == NULL) {
-        if (zkl_audits(&server->options)) zkl_audit_invoked(server, identities, "snapshot");
+        if (content == ZKL_HTTP_SNAPSHOT && zkl_audits(&server->options))
+            zkl_audit_invoked(server, identities, "snapshot");
     } else if (refusal != &NO_MEMORY) {
         char why[sizeof server->logins.why] = "HTTP command snapshot: ";
+        if (content == ZKL_HTTP_PATHS) memcpy(why, "HTTP command: ", sizeof "HTTP command: ");
         size_t used = strlen(why), size = strlen(refusal->why);
         ZKL_ASSERT(used + size < sizeof why);
         memcpy(why + used, refusal->why, size + 1);
@@ -152,18 +167,21 @@ static const struct zkl_http_refusal *decide(struct zkl_server *server,
     return refusal;
 }
 
-const struct zkl_http_refusal *
-zkl_snapshot_authorize(struct zkl_server *server, const struct zkl_http_credentials *credentials,
-                       struct zkl_clock clock)
+const struct zkl_http_refusal *zkl_http_authorize(struct zkl_server *server,
+                                                  enum zkl_http_content content,
+                                                  const struct zkl_http_credentials *credentials,
+                                                  struct zkl_clock clock)
 {
     const struct zkl_allocator *allocator = &server->connections_account.hook;
     struct zkl_identities identities;
     server->clock = clock;
-    if (credentials->authorization.size == 0) return &NO_CREDENTIALS;
+    if (content == ZKL_HTTP_PATHS && credentials->subject.size > 0) return NULL;
+    if (credentials->authorization.size == 0)
+        return content == ZKL_HTTP_PATHS ? &UNVERIFIED : &NO_CREDENTIALS;
     if (!zkl_identities_init(&identities, allocator, &server->tree.key, &credentials->peer)) {
         return &NO_MEMORY;
     }
-    const struct zkl_http_refusal *refusal = decide(server, credentials, &identities);
+    const struct zkl_http_refusal *refusal = decide(server, content, credentials, &identities);
     zkl_identities_free(&identities, allocator);
     return refusal;
 }

@@ -126,7 +126,7 @@ static bool say_command(struct zkl_host *host, struct zkl_slice name,
         return zkl_command_snapshot(host, question, response);
     }
     if (zkl_slice_is(name, "restore") || zkl_slice_is(name, "rest")) {
-        zkl_command_restore(response);
+        zkl_command_result(response, 501, zkl_text("restore"), ZKL_NO_RESTORE);
         return true;
     }
     if (zkl_command_reject_misspelled(name, response)) return true;
@@ -136,6 +136,14 @@ static bool say_command(struct zkl_host *host, struct zkl_slice name,
         return true;
     }
     struct zkl_clock clock = zkl_host_clock();
+    if (host->options->admin.hides_paths && zkl_server_command_has_paths(name)) {
+        const struct zkl_http_refusal *refusal = zkl_http_authorize(host->server, ZKL_HTTP_PATHS,
+                                                                    &question->credentials, clock);
+        if (refusal != NULL) {
+            zkl_command_result(response, refusal->status, name, refusal->why);
+            return true;
+        }
+    }
     zkl_host_report(host, clock.now_ms);
     response->type = "application/json";
     int status = zkl_server_command(host->server, name, question->may_change, clock,

@@ -18,6 +18,7 @@ struct zkl_admin_options {
     const char *command_path; /* NULL: /commands */
     int64_t idle_ms;          /* 0: 30000 */
     bool hides_process;       /* metrics tell nothing of it, only of the server */
+    bool hides_paths;         /* of nodes, from requests that do not authenticate */
     bool serves_snapshots;
     int64_t snapshot_interval_ms; /* at least, between two of them */
 };

@@ -18,14 +18,15 @@ enum { ERROR_SIZE = 320 };
 
 enum streaming { STREAMING_ON, STREAMING_OFF, STREAMING_INVALID };
 
-/* `error` needs no escaping. NULL: success. */
-static void put_json(struct zkl_response *response, int status, const char *command,
-                     const char *error)
+void zkl_command_result(struct zkl_response *response, int status, struct zkl_slice command,
+                        const char *error)
 {
     char json[ERROR_SIZE + 64];
     const char *quote = error != NULL ? "\"" : "";
-    int size = snprintf(json, sizeof json, "{\n  \"command\" : \"%s\",\n  \"error\" : %s%s%s\n}\n",
-                        command, quote, error != NULL ? error : "null", quote);
+    int size = snprintf(json, sizeof json,
+                        "{\n  \"command\" : \"%.*s\",\n  \"error\" : %s%s%s\n}\n",
+                        (int)command.size, (const char *)command.base, quote,
+                        error != NULL ? error : "null", quote);
     response->type = "application/json";
     response->status = zkl_buffer_append(response->body, json, (size_t)size) ? status : 503;
 }
@@ -39,7 +40,7 @@ __attribute__((format(printf, 3, 4))) static bool refuse(struct zkl_response *re
     va_start(values, format);
     vsnprintf(error, sizeof error, format, values);
     va_end(values);
-    put_json(response, status, "snapshot", error);
+    zkl_command_result(response, status, zkl_text("snapshot"), error);
     return true;
 }
 
@@ -89,8 +90,8 @@ static bool begin(struct zkl_host *host, const struct zkl_question *question,
                       "restart the server");
     }
     if (!is_serving(host)) return refuse_not_serving(response);
-    const struct zkl_http_refusal *refusal = zkl_snapshot_authorize(host->server,
-                                                                    &question->credentials, clock);
+    const struct zkl_http_refusal *refusal = zkl_http_authorize(host->server, ZKL_HTTP_SNAPSHOT,
+                                                                &question->credentials, clock);
     if (refusal != NULL) return refuse(response, refusal->status, "%s", refusal->why);
     enum streaming streaming = read_streaming(question->query);
     if (streaming == STREAMING_INVALID) {
@@ -138,7 +139,7 @@ static bool send_file(struct zkl_host *host, const struct zkl_backup_file *file,
                         (unsigned long long)file->zxid, (long long)file->size);
     if (!streams) {
         zkl_download_free(download);
-        put_json(response, 200, "snapshot", NULL);
+        zkl_command_result(response, 200, zkl_text("snapshot"), NULL);
         return true;
     }
     snprintf(response->headers + used, sizeof response->headers - (size_t)used,
@@ -161,11 +162,6 @@ bool zkl_command_snapshot(struct zkl_host *host, const struct zkl_question *ques
                   strerror(-ended.status));
 }
 
-void zkl_command_restore(struct zkl_response *response)
-{
-    put_json(response, 501, "restore", ZKL_NO_RESTORE);
-}
-
 static bool begins_with(struct zkl_slice text, const char *word)
 {
     return text.size >= strlen(word) &&
@@ -180,9 +176,10 @@ bool zkl_command_reject_misspelled(struct zkl_slice name, struct zkl_response *r
             word.size++;
         bool is_restore = begins_with(word, "restor") || is_word(word, "rest");
         if (!is_restore && !begins_with(word, "snap")) continue;
-        put_json(response, 404, is_restore ? "restore" : "snapshot",
-                 "unknown command: write the names snapshot and restore in lowercase, without "
-                 "further characters or slashes");
+        zkl_command_result(
+            response, 404, zkl_text(is_restore ? "restore" : "snapshot"),
+            "unknown command: write the names snapshot and restore in lowercase, without "
+            "further characters or slashes");
         return true;
     }
     return false;

@@ -15,7 +15,9 @@ struct zkl_host;
 /* Returns false while the snapshot is being written: see zkl_respond_fn. */
 bool zkl_command_snapshot(struct zkl_host *host, const struct zkl_question *question,
                           struct zkl_response *response);
-void zkl_command_restore(struct zkl_response *response);
+/* A response with only the keys `command` and `error`, which need no escaping. NULL: no error. */
+void zkl_command_result(struct zkl_response *response, int status, struct zkl_slice command,
+                        const char *error);
 /* Responds with status 404 and returns true if `name` resembles one of the two. Any other unknown
  * command has status 200, as in Apache ZooKeeper. */
 bool zkl_command_reject_misspelled(struct zkl_slice name, struct zkl_response *response);

@@ -306,11 +306,11 @@ static void refuse(struct visitor *visitor, int status, const char *why)
 /* --- questions ----------------------------------------------------------------------- */
 
 /* A site can give its own name the address of the machine on which it is looked at, and read what only
- * that machine may. There, we are called by an address or localhost. */
-static bool is_called_well(const struct visitor *visitor)
+ * that machine may (DNS rebinding). It cannot do so with an address or localhost. */
+static bool is_called_by_address(const struct visitor *visitor)
 {
     struct zkl_slice host = zkl_http_header(visitor->http, "host");
-    if (host.base == NULL || !zkl_listeners_are_local(visitor->port->listeners)) return true;
+    if (host.base == NULL) return true;
     if (host.size > 0 && host.base[0] == '[') return true;
     const uint8_t *colon = memchr(host.base, ':', host.size);
     size_t size = colon != NULL ? (size_t)(colon - host.base) : host.size;
@@ -326,8 +326,10 @@ static struct zkl_http_credentials read_credentials(const struct visitor *visito
     struct zkl_http_credentials credentials = {
         .authorization = zkl_http_header(visitor->http, "authorization"),
         .peer = visitor->peer,
+        .may_be_web_page = !is_called_by_address(visitor) ||
+                           zkl_http_header(visitor->http, "origin").base != NULL,
     };
-    if (visitor->tls != NULL && credentials.authorization.base != NULL) {
+    if (visitor->tls != NULL) {
         size_t size = zkl_tls_subject(visitor->tls, subject, SUBJECT_SIZE);
         if (size < SUBJECT_SIZE)
             credentials.subject = (struct zkl_slice) { (const uint8_t *)subject, size };
@@ -345,7 +347,7 @@ static bool answer(struct visitor *visitor, const struct zkl_http_request *reque
         refuse(visitor, 405, "Ask by GET.\n");
         return true;
     }
-    if (!is_called_well(visitor)) {
+    if (zkl_listeners_are_local(visitor->port->listeners) && !is_called_by_address(visitor)) {
         refuse(visitor, 403, "This port is for this machine alone: ask for localhost, or its address.\n");
         return true;
     }

@@ -62,6 +62,21 @@ describe("HTTPS of a server #once", function()
     end
   end)
 
+  it("lists paths only to a certificate if clients need one", function()
+    local function status(address, scheme, ...)
+      serve("admin.portUnification=true", "admin.needClientAuth=true", "clientPortAddress=" .. address,
+        "secureClientPort=0", "secureClientPortAddress=127.0.0.1", "ssl.keyStore.location=" .. made:file("ec.jks"),
+        "ssl.keyStore.password=secret", "ssl.trustStore.location=" .. made:file("trust.jks"))
+      local result = curl(scheme, "/commands/dump", "-i", ...)
+      server:stop()
+      server = nil
+      return result.stdout:match("^HTTP/1.1 (%d+)")
+    end
+    assert.equal("401", status("127.0.0.1", "http", "-H", "Authorization: digest any:body"))
+    assert.equal("200", status("127.0.0.1", "https", "--cert", made:file("client.pem")))
+    assert.equal("200", status("0.0.0.0", "http")) -- the plaintext port accepts any client
+  end)
+
   it("sends a snapshot to a certificate that the ACL of / names, or to the superuser's", function()
     local subject = program.run({ "openssl", "x509", "-in", made:file("client.pem"), "-noout", "-subject", "-nameopt",
       "RFC2253" }).stdout:match("subject=([^\n]*)")

@@ -100,6 +100,18 @@ describe("access to the HTTP command snapshot", function()
     end
   end)
 
+  it("does not accept the address of a request that may come from a web page", function()
+    f.start("admin.serverAddress=0.0.0.0")
+    assert(f.client:set_acl("/", { acl.ip("127.0.0.1"), acl.digest("joe", "pw") }))
+    for _, headers in ipairs({ { Host = "rebound.example:8080" }, { Host = "127.0.0.1.example" },
+      { Host = "localhost.example" }, { Origin = "http://other.example" }, { Origin = "null" } }) do
+      refuses(403, "send the header 'Host: localhost'", "ip", headers)
+      assert.equal(200, get("digest joe:pw", headers).status)
+    end
+    assert.equal(200, get("ip", { Host = "localhost" }).status)
+    allows("ip")
+  end)
+
   it("is given only to a superuser with skipACL", function()
     f.start("skipACL=yes")
     assert(f.client:set_acl("/", acl.digest("joe", "pw")))

@@ -1,4 +1,5 @@
 --- HTTP beside ZooKeeper's protocol: who may ask, what is refused, and that nobody keeps others from it.
+local backup = require("support.http_backup")
 local json = require("zklua.base.json")
 local files = require("support.file")
 local program = require("support.program")
@@ -212,6 +213,68 @@ describe("the HTTP of a server", function()
     assert.is_nil(writer.code, writer.stderr)
     writer:kill("sigkill")
     writer:finish()
+  end)
+end)
+
+describe("the HTTP of a server that requires authentication", function()
+  local f
+
+  before_each(function()
+    f = backup.fixture()
+  end)
+
+  after_each(function()
+    f.remove()
+  end)
+
+  local function start(lines)
+    f.start(lines)
+    assert(f.client:create("/private-name", "", { ephemeral = true }))
+    assert(f.client:get("/private-name", { watch = function() end }))
+  end
+
+  local function lists(authorization)
+    local response = f.http:get("/commands/dump", { Authorization = authorization })
+    local shows = response.body:find("private-name", 1, true) ~= nil
+    assert.equal(shows and 200 or 401, response.status)
+    return shows
+  end
+
+  local function users()
+    return "digestUsersFile=" .. f.private("users", "digest:app:pw\ndigest:super:secret\n")
+  end
+
+  it("shows no path in any response without a password, whatever the whitelist has", function()
+    start(users() .. "\n4lw.commands.whitelist=*\nmetricsProvider.className=PrometheusMetricsProvider\n"
+      .. "metricsProvider.httpHost=127.0.0.1\nmetricsProvider.httpPort=0")
+    local names, refused = { "wchc", "wchp", "dump;x", "./dump?x" }, {}
+    for name in f.http:get("/commands").body:gmatch('href="/commands/([%w_]+)') do
+      names[#names + 1] = name ~= "snapshot" and name or nil
+    end
+    for _, name in ipairs(names) do
+      local response = f.http:get("/commands/" .. name)
+      assert.not_matches("private-name", response.body, 1, true)
+      refused[#refused + 1] = response.status ~= 200 and name or nil
+    end
+    assert.same({ "wchc", "wchp", "dump;x", "./dump?x", "dump", "watches", "watches_by_path" }, refused)
+    assert.matches("Authorization: digest USER:PASSWORD", json.decode(f.http:get("/commands/dump").body).error)
+    local metrics = visitor.at(tonumber(f.server:logs("admin HTTP server listening at [^\n]*:(%d+)\n"))):get("/metrics")
+    assert.matches("znode_count", metrics.body)
+    assert.not_matches("private-name", metrics.body, 1, true)
+  end)
+
+  it("lists paths to a user of the password file, and by default to no four-letter command", function()
+    start(users())
+    assert.same({ true, false, false, false },
+      { lists("digest app:pw"), lists("digest app:wrong"), lists("ip"), lists("x509") })
+    for _, word in ipairs({ "dump", "wchc", "wchp", "rate", "slow" }) do
+      assert.matches("not in the whitelist", f.server:four_letter(word))
+    end
+  end)
+
+  it("lists paths only to a superuser if it cannot verify passwords", function()
+    start("enforce.auth.enabled=true\nenforce.auth.schemes=digest")
+    assert.same({ false, false, true }, { lists(nil), lists("digest any:body"), lists("digest super:secret") })
   end)
 end)
 
