@@ -156,6 +156,7 @@ int zkl_new_server(lua_State *L)
         .session_timeout_max_ms = zkl_milliseconds_option(L, 1, "session_timeout_max"),
         .sessions_keep = flag_option(L, "sessions_keep"),
         .ttl_nodes = flag_option(L, "ttl_nodes"),
+        .enforce_quota = true,
         .ignores_digests = flag_option(L, "ignores_digests"),
         .frame_size_max = flag_option(L, "large_requests") ? ZKL_REQUEST_SIZE_LIMIT : 0,
         .server_id = (uint8_t)number_option(L, "id", ZKL_MEMBERS_MAX),

@@ -84,7 +84,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
     { "emulate353TTLNodes", "false", SWITCH(ttl_353, LENIENT), .flags = RISKY },
     { "closeSessionTxn.enabled", "true", SWITCH(logs_session_paths, LENIENT), .flags = RISKY },
     { "create2InMulti.enabled", "false", SWITCH(logs_multi_create2, STRICT) }, /* zklua only */
-    { "enforceQuota", "false", SWITCH(enforce_quota, LENIENT) },
+    { "enforceQuota", "false", SWITCH(enforce_quota, LENIENT), .without_file = "true" },
     { "skipACL", "no", .kind = ZKL_KEY_YES, AT(skip_acl), .flags = RISKY | PROTECTIVE },
     { "reconfigEnabled", "false", SWITCH(reconfig_enabled, STRICT), .flags = FILE_ONLY },
     { "znode.container.checkIntervalMs", "60000", NUMBER(reap_interval_ms, 1),

@@ -167,6 +167,7 @@ static bool write_config(const struct export *export, size_t index)
         "initLimit=10\n"
         "syncLimit=5\n"
         "extendedTypesEnabled=true\n"
+        "enforceQuota=true\n"
         "# Purge old snapshots and logs, as `zklua server --data` does, so the disk does not "
         "fill.\n"
         "autopurge.purgeInterval=1\n"

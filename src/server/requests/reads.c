@@ -121,9 +121,24 @@ static void serve_word(const struct zkl_read *read, struct zkl_slice word)
     zkl_buffer_free(&text);
 }
 
+/* A virtual node too, for `setquota` and `doctor`. Any client may read it. false: another path. */
+static bool serve_enforce_quota(const struct zkl_read *read)
+{
+    const struct zkl_slice path = read->request->path;
+    if (!zkl_slice_is(path, "/zookeeper/enforceQuota") ||
+        zkl_tree_find(&read->server->tree, path) != NULL) {
+        return false;
+    }
+    const char *value = read->server->options.enforce_quota ? "true" : "false";
+    const struct zkl_result result = { .op = ZKL_OP_GET_DATA, .data = zkl_text(value) };
+    zkl_reply_result(read->connection, read->xid, &result);
+    return true;
+}
+
 static void serve_data(const struct zkl_read *read)
 {
     struct zkl_slice word;
+    if (serve_enforce_quota(read)) return;
     if (is_word(read, &word)) {
         serve_word(read, word);
         return;

@@ -2,7 +2,9 @@ local acl_text = require "zklua.client.acl_text"
 local desks = require "support.shell"
 local hexdump = require "zklua.cli.display.hexdump"
 local member_lists = require "zklua.cli.admin.member_list"
+local program = require "support.program"
 local zk = require "zklua"
+local zkserver = require "support.zkserver"
 
 local CONFIG = "server.1=zk1:2888:3888:participant;0.0.0.0:2181\n"
   .. "server.2=[fe80::2]:2888:3888:observer;10.0.0.2:2182\nserver.3=zk3:2888:3888\nversion=10000000a"
@@ -156,6 +158,33 @@ describe("verbs about quotas", function()
     assert(desk:run("delquota /a/b /a/d"))
     assert.equal("", desk:run("ls /zookeeper/quota"))
     assert.equal("NONODE", (select(3, desk:run("delquota /a/b"))))
+  end)
+
+  it("set hard limits that apply without a zoo.cfg, and print a note if a zoo.cfg leaves them off", function()
+    local f = require("support.http_backup").fixture()
+    local plain = zkserver.serve({ program.zklua(), "server", "--memory", "--port", "0" })
+    finally(function()
+      plain:stop()
+      f.remove()
+    end)
+    local function try(address)
+      local result = program.run({ program.zklua(), "-s", address },
+        { stdin = "ensure /soft /hard\nsetquota -n 9 /soft\nsetquota -N 2 /hard\ncreate /hard/1\ncreate /hard/2\n" })
+      return { rejects = result.stderr:find("QUOTAEXCEEDED") ~= nil,
+        notes = select(2, result.stderr:gsub("enforceQuota=true", "")) }, result.stderr
+    end
+    for _, address in ipairs({ "memory:", plain.connect_string }) do
+      assert.same({ rejects = true, notes = 0 }, (try(address)))
+    end
+    assert.matches("of its quota: writes are rejected\n",
+      program.run({ program.zklua(), "-s", plain.connect_string, "doctor" }).stdout)
+    f.start()
+    local outcome, stderr = try(f.server.connect_string)
+    assert.same({ rejects = false, notes = 1 }, outcome)
+    assert.matches("this server does not enforce it", stderr)
+    assert(f.client:delete("/hard/2") and f.client:delete("/hard/1"))
+    f.start("enforceQuota=true")
+    assert.same({ rejects = true, notes = 0 }, (try(f.server.connect_string)))
   end)
 
   it("refuse what is no quota", function()

@@ -57,6 +57,13 @@ function M.problem(client, path)
   end
 end
 
+--- The connected server's enforceQuota; nil if it does not report that, as Apache ZooKeeper does not.
+---@param client zklua.Client
+---@return boolean|nil
+function M.are_enforced(client)
+  return ({ ["true"] = true, ["false"] = false })[client:get("/zookeeper/enforceQuota") or ""]
+end
+
 --- The node above or below `path` that has a quota: servers count for one of them only. nil: none.
 --- nil, message, CODE: that cannot be read.
 function M.other(client, path)

@@ -84,6 +84,17 @@ local function warn(sh, client, path)
   end
 end
 
+local function warn_unless_enforced(sh, client)
+  local is_enforced = quotas.are_enforced(client)
+  if is_enforced == false then
+    sh:note("the hard quota is stored, but this server does not enforce it: set enforceQuota=true in the zoo.cfg of "
+      .. "every server, and restart them")
+  elseif not is_enforced and not sh.compat then
+    sh:note("this server does not report whether it enforces hard quotas: they apply only if every server has "
+      .. "enforceQuota=true in its zoo.cfg")
+  end
+end
+
 return {
   summary = "limit the number of nodes or bytes in a subtree",
   writes = true,
@@ -91,12 +102,15 @@ return {
   options = {
     { "-n --nodes N", "soft limit on the node count", range = verbs.INT64 },
     { "-b --bytes N", "soft limit on the bytes of data", range = verbs.INT64 },
-    { "-N --hard-nodes N", "hard limit on the node count: the server rejects writes above it if enforceQuota is set",
-      range = verbs.INT64 },
+    { "-N --hard-nodes N", "hard limit on the node count: the server rejects writes above it", range = verbs.INT64 },
     { "-B --hard-bytes N", "hard limit on the bytes of data", range = verbs.INT64 },
   },
   details = [[
 setquota -n 1000 -B 10000000 /app
+
+A server with a zoo.cfg enforces hard limits only with enforceQuota=true; a zklua server without a
+zoo.cfg always does. The command prints a note if the connected server does not enforce them, or,
+like Apache ZooKeeper, does not report whether it does. In an ensemble, the leader's setting applies.
 
 A soft limit rejects no write. `doctor` reports when one is exceeded. Apache ZooKeeper also logs a
 warning, from 3.7 on only if enforceQuota is set; a zklua server logs nothing.]],
@@ -124,6 +138,9 @@ warning, from 3.7 on only if enforceQuota is set; a zklua server logs nothing.]]
         return nil, message, code
       end
       warn(sh, client, path)
+      if args.hard_nodes or args.hard_bytes then
+        warn_unless_enforced(sh, client)
+      end
       return { path = path, quota = fields }
     end)
   end,

@@ -67,7 +67,8 @@ end
 function M.nodes(sh, client, server)
   local found, meter = nodes.new(server and maxbuffer.limit_of(server)), progress.new(sh, "nodes checked")
   found.denied = denials.new()
-  if server and server.process then
+  found.enforces_quotas = quotas.are_enforced(client)
+  if server and server.process and found.enforces_quotas == nil then
     found.enforces_quotas = zoo_cfg.switch(server.process, "enforceQuota") or false
   end
   if client.connection.server.keeper then -- see base/sequence.lua
