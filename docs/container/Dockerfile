@@ -42,6 +42,8 @@ CMD ["zkServer.sh", "start-foreground"]
 FROM minimal AS compat
 COPY --from=tools /tools /
 ENV ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs ZOOCFGDIR=/conf
+# As in the official image, the variables' defaults turn the AdminServer on and purging off.
+ENV ZKLUA_IMAGE=compat
 # The entry point gives the volumes to uid 1000, and then runs the server as that user.
 USER 0:0
 # Compose passes on the previous container's anonymous volumes only if the new image declares them.

@@ -176,16 +176,23 @@ describe("the container #once", function()
   end)
 
   describe("with the official image's variables", function()
-    it("has their defaults, and runs its commands", function()
+    it("has their defaults, but purges and has no AdminServer, and runs its commands", function()
       local container = host:run({ env = { ZOO_4LW_COMMANDS_WHITELIST = "mntr, conf" } })
       assert_has(container:ask("conf"), "clientPort=2181\n", "dataLogDir=/datalog/version-2\n", "tickTime=2000\n",
         "maxClientCnxns=60\n")
-      assert.equal(200, (host:get(container.address, 8080, "/commands/ruok")))
+      assert.equal(0, (host:get(container.address, 8080, "/commands/ruok")))
+      assert_has(host:sh('cat "$1/conf/zoo.cfg"', container.root), "\nautopurge.purgeInterval=1\n")
       assert.equal("1\n", host:sh('cat "$1/data/myid"', container.root))
       assert_has(container:exec("./bin/zkServer.sh", "status").stdout, "Mode: standalone")
       assert_has(container:exec("/docker-entrypoint.sh", "zkCli.sh", "-server", container.address, "ls", "/").stdout,
         "[zookeeper]")
       assert_has(container:exec("/docker-entrypoint.sh", "bash", "-c", "true").stderr, "no shell", "--target compat")
+    end)
+
+    it("starts the AdminServer if a variable asks for it", function()
+      for _, env in ipairs({ { ZOO_ADMINSERVER_ENABLED = "true" }, { ZOO_CFG_EXTRA = "admin.serverPort=8080" } }) do
+        assert.equal(200, (host:get(host:run({ env = env }).address, 8080, "/commands/ruok")))
+      end
     end)
 
     it("applies ZOO_CFG_EXTRA last, and JVMFLAGS", function()
@@ -380,6 +387,7 @@ describe("the container #once", function()
       container:zklua("create", "/kept", "yes")
       assert.is_true(has_logs(data))
       for _, check in ipairs({
+        "grep -x autopurge.purgeInterval=0 /conf/zoo.cfg",
         "echo ruok | nc -w 30 localhost 2181 | grep imok",
         "curl -sf localhost:8080/commands/ruok",
         "wget -qO- 127.0.0.1:8080/commands/ruok",

@@ -74,6 +74,31 @@ describe("the StatefulSet #once", function()
     assert.matches("kind: Service\nmetadata:\n  name: zk\nspec:\n  selector:", manifest, 1, true)
   end)
 
+  it("has a NetworkPolicy that opens the members' ports only to members, and the others to clients", function()
+    local policy = files.read("docs/container/network-policy.yml"):gsub("\n *#[^\n]*", "")
+    local members = set:match("template:%s+metadata:%s+labels: (%b{})")
+    local selected, rules = policy:match("\nspec:\n  podSelector:\n    matchLabels: (%b{})\n"
+      .. "  policyTypes: %[Ingress%]\n  ingress:\n(.*)")
+    assert.equal(members, selected)
+    local allowed = {}
+    local rest = rules:gsub("    %- from:\n        %- podSelector:\n            matchLabels: (%b{})\n      ports:\n"
+      .. "([^f]+ }\n)", function(labels, ports)
+        for port in ports:gmatch("        %- { port: (%d+) }\n") do
+          allowed[port] = (allowed[port] or "") .. (labels == members and "members " or "clients ")
+        end
+        return ""
+      end)
+    assert.equal("", rest)
+    local by_name = {}
+    for name, port in set:gmatch("{ name: (%w+), containerPort: (%d+) }") do
+      by_name[name], allowed[port] = allowed[port] or "", nil
+    end
+    assert.same({ client = "members clients ", quorum = "members ", election = "members ", metrics = "clients " },
+      by_name)
+    assert.same({}, allowed)
+    assert.matches(":2888:3888;2181$", environment(0).ZOO_SERVERS)
+  end)
+
   it("waits for late names, and takes back pods with new addresses", function()
     local pods = {}
     for ordinal = 0, 2 do

@@ -29,10 +29,10 @@ static const struct variable OFFICIAL[] = {
     { "ZOO_INIT_LIMIT", "initLimit", "5" },
     { "ZOO_SYNC_LIMIT", "syncLimit", "2" },
     { "ZOO_AUTOPURGE_SNAPRETAINCOUNT", "autopurge.snapRetainCount", "3" },
-    { "ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "0" },
+    { "ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "1" },
     { "ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60" },
     { "ZOO_STANDALONE_ENABLED", "standaloneEnabled", "true" },
-    { "ZOO_ADMINSERVER_ENABLED", "admin.enableServer", "true" },
+    { "ZOO_ADMINSERVER_ENABLED", "admin.enableServer", NULL },
     { "ZOO_SERVERS", "", "server.1=localhost:2888:3888;2181" },
     { "ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", NULL },
     { "ZOO_CFG_EXTRA", "", NULL },
@@ -65,6 +65,12 @@ const char *zkl_variable(char *const *env, const char *name)
 {
     const char *value = value_of(env, name);
     const struct variable *official = find_official(name);
+    const char *image = value_of(env, "ZKLUA_IMAGE");
+    /* zklua:compat keeps the official image's defaults. */
+    if (value == NULL && image != NULL && strcmp(image, "compat") == 0) {
+        if (strcmp(name, "ZOO_AUTOPURGE_PURGEINTERVAL") == 0) return "0";
+        if (strcmp(name, "ZOO_ADMINSERVER_ENABLED") == 0) return "true";
+    }
     return value == NULL && official != NULL ? official->fallback : value;
 }
 

@@ -11,7 +11,7 @@
 #define ZKL_ID_FROM_NAME "ZKLUA_ID_FROM_NAME"
 #define ZKL_GENERATED_HEADER "# Written by the zklua image from its environment variables.\n"
 
-/* The value, else the official image's default, else NULL. */
+/* The value, else its default, else NULL. */
 const char *zkl_variable(char *const *env, const char *name);
 /* Whether any variable of the official image is set. */
 bool zkl_variables_are_used(char *const *env);
