@@ -245,7 +245,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 local function create_folders(self)
   local client = self._client
-  local limit = { deadline = client:never(), fail_fast = false }
+  local limit = client:limits({ deadline = client:never() })
   local ok, message, code = client:exists(self.Tasks, limit)
   if ok == false and select(3, restricted_root(client, { self._path, self.Tasks }, "work", limit)) == "NOAUTH" then
     return true
