@@ -83,7 +83,7 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of memoryLimitInMb."
           description: "At 87.5%, writes that add data are refused. Run `zklua du` to find large subtrees, or raise the limit."
       - alert: ZooKeeperTlsExpiry
-        # No `for`: a short-lived certificate gives only five minutes' notice.
+        # No `for`: a certificate for an hour gives only two minutes' notice.
         expr: label_replace({__name__=~"tls_.+_expiring", job="zookeeper"} == 1, "what", "$1", "__name__", "tls_(.+)_expiring")
         labels: { severity: warning }
         annotations:

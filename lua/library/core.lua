@@ -838,9 +838,6 @@ local tls_context = {}
 --- Reloads files that have changed. On failure returns false and the reason, and new connections use the old contents.
 ---@return boolean, string|nil problem
 function tls_context:refresh() end
---- Returns a warning about a revocation list that was ignored, once for each load of the trust store.
----@return string|nil
-function tls_context:take_warning() end
 --- Returns when this side's certificate expires, in seconds since 1970, or 0 if there is none.
 ---@return number
 function tls_context:expires() end
@@ -873,9 +870,9 @@ function tls:finish() end
 --- Returns "handshake", "open", "ended" (closed by the peer), or "failed" and the reason.
 ---@return string, string|nil why, string|nil cause  the kind of failure, such as "untrusted" or "expired"
 function tls:state() end
---- Returns { version=, cipher=, resumed=, subject=, expires= }. `subject` is that of the peer's certificate, in Java's
---- format. `expires` is its expiry time in seconds since 1970, available even if the certificate is invalid or the
---- handshake is not finished.
+--- Returns { version=, cipher=, resumed=, subject=, expires=, is_expiring= }. `subject` is that of the peer's
+--- certificate, in Java's format. `expires` is its expiry time in seconds since 1970, available even if the certificate
+--- is invalid or the handshake is not finished. `is_expiring` is true once a server would warn of that time.
 ---@return table
 function tls:about() end
 --- Frees the connection without waiting for garbage collection.

@@ -7,7 +7,7 @@
 
 /* Removes a UTF-8 byte-order mark from `text`, a file or its beginning, and returns NULL. Returns a
  * message with the remedy if it has the mark of UTF-16 or UTF-32, or a NUL in its first two bytes.
- * A later NUL is left to the reader: precompiled Lua and a PEM file with a DER CRL have some. */
+ * A later NUL is left to the reader: precompiled Lua has some. */
 const char *zkl_saved_text_begin(struct zkl_slice *text);
 
 /* Removes the first line from `text`, and returns it without its end: LF, CRLF or CR, as in Java. */

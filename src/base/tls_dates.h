@@ -7,11 +7,11 @@
 enum zkl_tls_port { ZKL_TLS_CLIENT_PORT, ZKL_TLS_QUORUM_PORT, ZKL_TLS_ADMIN_PORT, ZKL_TLS_PORTS };
 enum zkl_tls_part { ZKL_TLS_CERTIFICATE, ZKL_TLS_CA, ZKL_TLS_CRL, ZKL_TLS_PARTS };
 
-enum { ZKL_TLS_NOTICE_MIN_S = 300, ZKL_TLS_NOTICE_MAX_S = 30 * 86400, ZKL_TLS_NAMES_SIZE = 160 };
+enum { ZKL_TLS_NAMES_SIZE = 160 };
 
 struct zkl_tls_date {
     int64_t expires; /* seconds since 1970; 0: the port has no such part */
-    bool is_near;    /* at most a twelfth of the lifetime is left, within the bounds above */
+    bool is_near;    /* it is time to warn: see zkl_tls_is_near */
     bool is_in_trust_store;
     char name[ZKL_TLS_NAMES_SIZE]; /* the subject, or the issuer of a CRL */
 };

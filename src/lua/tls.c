@@ -87,13 +87,6 @@ static int context_refresh(lua_State *L)
     return 2;
 }
 
-static int context_take_warning(lua_State *L)
-{
-    char message[ZKL_TLS_MESSAGE_SIZE];
-    lua_pushstring(L, zkl_tls_context_take_warning(check_context(L), message) ? message : NULL);
-    return 1;
-}
-
 static int context_expires(lua_State *L)
 {
     lua_pushnumber(L, (lua_Number)zkl_tls_context_expires(check_context(L)));
@@ -212,10 +205,13 @@ static int tls_about(lua_State *L)
         lua_pushlstring(L, subject, size);
         lua_setfield(L, -2, "subject");
     }
-    int64_t expires = zkl_tls_expires(tls);
+    bool is_near;
+    int64_t expires = zkl_tls_expires(tls, &is_near);
     if (expires != 0) {
         lua_pushnumber(L, (lua_Number)expires);
         lua_setfield(L, -2, "expires");
+        lua_pushboolean(L, is_near);
+        lua_setfield(L, -2, "is_expiring");
     }
     return 1;
 }
@@ -245,7 +241,6 @@ void zkl_register_tls(lua_State *L)
     static const luaL_Reg of_contexts[] = {
         { "connection", context_connection },
         { "refresh", context_refresh },
-        { "take_warning", context_take_warning },
         { "expires", context_expires },
         { NULL, NULL },
     };

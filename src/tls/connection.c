@@ -402,10 +402,13 @@ size_t zkl_tls_subject(const struct zkl_tls *tls, char *text, size_t size)
     return used;
 }
 
-int64_t zkl_tls_expires(const struct zkl_tls *tls)
+int64_t zkl_tls_expires(const struct zkl_tls *tls, bool *is_near)
 {
     X509 *shown = openssl.SSL_get1_peer_certificate(tls->ssl);
     int64_t expires = zkl_tls_expiry(shown);
+    *is_near = expires != 0 &&
+               zkl_tls_is_near(ZKL_TLS_CERTIFICATE, openssl.X509_get0_notBefore(shown), expires,
+                               time(NULL));
     openssl.X509_free(shown);
     return expires;
 }

@@ -23,7 +23,6 @@ struct zkl_tls_file {
     /* Of a PKCS#12 trust store: those of `certificates` that keytool marked as trusted; else NULL. */
     OPENSSL_STACK *marked;
     bool is_pem;
-    const char *warning; /* a constant text about a revocation list that was ignored; or NULL */
     struct zkl_tls_identity identities[ZKL_TLS_KEYS_MAX];
     size_t identity_count;
     size_t key_count; /* includes the keys that were not decrypted */

@@ -1,15 +1,20 @@
 /* What connections share: options, certificates, whom to trust. */
 #define _GNU_SOURCE /* timegm */
 
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "tls/files.h"
 #include "tls/identity.h"
 #include "tls/internal.h"
+#include "tls/revocation.h"
 
 #ifdef __APPLE__
 #define st_ctim st_ctimespec
@@ -31,7 +36,6 @@ struct zkl_tls_context {
     time_t failed_at;               /* of the last reload; 0: it succeeded */
     int retry_s;
     char failure[ZKL_TLS_MESSAGE_SIZE];
-    const char *warning; /* about the trust store in use, until it is taken; or NULL */
     OPENSSL_STACK *peer_chains;
 };
 
@@ -114,19 +118,68 @@ static bool set_versions(SSL_CTX *current, const struct zkl_tls_options *options
 
 /* ---- Files. */
 
-static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, const char **warning,
-                  char *message)
+enum { PATH_SIZE = 4096 };
+
+/* A link that `openssl rehash` makes for a revocation list, or the usual name of one. */
+static bool is_list_name(const char *path)
+{
+    return fnmatch("*/????????.r[0-9]*", path, 0) == 0 || fnmatch("*.crl", path, 0) == 0;
+}
+
+/* Finds the next file of a CA directory that may have revocation lists. The links are not enough,
+ * because `openssl rehash` makes none for a list that is damaged or in DER format. */
+static bool next_list_file(DIR *directory, const char *name, char path[PATH_SIZE],
+                           struct stat *about)
+{
+    for (struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
+        snprintf(path, PATH_SIZE, "%s/%s", name, entry->d_name);
+        if (entry->d_name[0] == '.' || stat(path, about) != 0 || !S_ISREG(about->st_mode)) continue;
+        bool may_be_list = fnmatch("*.pem", path, 0) == 0 || fnmatch("*.der", path, 0) == 0;
+        /* An unreadable one is probably a private key. */
+        if (is_list_name(path) || (may_be_list && access(path, R_OK) == 0)) return true;
+    }
+    return false;
+}
+
+/* OpenSSL reads a certificate when it needs it, which is much faster than reading all of them. */
+static bool trust_directory(SSL_CTX *current, const char *name, char *message)
+{
+    char path[PATH_SIZE];
+    struct stat about;
+    DIR *directory = opendir(name);
+    if (directory == NULL) {
+        snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: %s", name, strerror(errno));
+        return false;
+    }
+    bool ok = openssl.SSL_CTX_load_verify_dir(current, name) == 1;
+    while (ok && next_list_file(directory, name, path, &about)) {
+        struct zkl_tls_file file = {};
+        ok = zkl_tls_file_read(&file, ZKL_TLS_LISTS, path, NULL, message) &&
+             zkl_tls_enforce_lists(openssl.SSL_CTX_get_cert_store(current), &file, path, message);
+        if (ok && is_list_name(path) && openssl.OPENSSL_sk_num(file.revocations) == 0) {
+            snprintf(message, ZKL_TLS_MESSAGE_SIZE,
+                     "%.400s: no revocation list (CRL) found in this file; replace or remove it",
+                     path);
+            ok = false;
+        }
+        zkl_tls_file_drop(&file);
+    }
+    closedir(directory);
+    return ok;
+}
+
+static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, char *message)
 {
     struct stat about;
     if (options->verify == ZKL_TLS_UNCHECKED) return true;
+    /* Anyone can obtain a certificate from one of the system's CAs, so a server trusts none of them. */
+    if (options->ca == NULL)
+        return options->is_server || openssl.SSL_CTX_set_default_verify_paths(current) == 1;
     X509_STORE *store = openssl.SSL_CTX_get_cert_store(current);
     /* As Java has it: whoever is named is trusted, an authority or not. */
-    unsigned long flags = X509_V_FLAG_PARTIAL_CHAIN;
-    if (options->ca == NULL) return openssl.SSL_CTX_set_default_verify_paths(current) == 1;
-    if (stat(options->ca, &about) == 0 && S_ISDIR(about.st_mode)) {
-        openssl.X509_STORE_set_flags(store, flags);
-        return openssl.SSL_CTX_load_verify_dir(current, options->ca) == 1;
-    }
+    openssl.X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    if (stat(options->ca, &about) == 0 && S_ISDIR(about.st_mode))
+        return trust_directory(current, options->ca, message);
     struct zkl_tls_file file;
     if (!zkl_tls_file_read(&file, ZKL_TLS_TRUST_STORE, options->ca, options->ca_password, message))
         return false;
@@ -134,17 +187,12 @@ static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, const
     for (int i = 0; i < count; i++) {
         openssl.X509_STORE_add_cert(store, openssl.OPENSSL_sk_value(file.certificates, i));
     }
-    for (int i = 0; i < openssl.OPENSSL_sk_num(file.revocations); i++) {
-        openssl.X509_STORE_add_crl(store, openssl.OPENSSL_sk_value(file.revocations, i));
-        flags |= X509_V_FLAG_CRL_CHECK;
-    }
-    openssl.X509_STORE_set_flags(store, flags);
-    *warning = file.warning;
-    zkl_tls_file_drop(&file);
     if (count == 0)
         snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: no certificate found in this file",
                  options->ca);
-    return count > 0;
+    bool ok = count > 0 && zkl_tls_enforce_lists(store, &file, options->ca, message);
+    zkl_tls_file_drop(&file);
+    return ok;
 }
 
 static bool show(SSL_CTX *current, const struct zkl_tls_options *options, char *message)
@@ -157,10 +205,8 @@ static bool show(SSL_CTX *current, const struct zkl_tls_options *options, char *
 
 /* ---- All of it. */
 
-static SSL_CTX *build(struct zkl_tls_context *context, char *message)
+static SSL_CTX *build(const struct zkl_tls_options *options, char *message)
 {
-    const struct zkl_tls_options *options = &context->options;
-    const char *warning = NULL;
     SSL_CTX *current = openssl.SSL_CTX_new(options->is_server ? openssl.TLS_server_method()
                                                               : openssl.TLS_client_method());
     if (current == NULL) {
@@ -191,14 +237,25 @@ static SSL_CTX *build(struct zkl_tls_context *context, char *message)
     }
     /* Where nobody checks, what is wrong with a certificate is no reason for what fails later. */
     openssl.SSL_CTX_set_verify(current, mode, mode != SSL_VERIFY_NONE ? zkl_tls_on_verify : NULL);
-    if (!set_versions(current, options, message) || !trust(current, options, &warning, message) ||
+    if (!set_versions(current, options, message) || !trust(current, options, message) ||
         !show(current, options, message)) {
         openssl.SSL_CTX_free(current);
         current = NULL;
     }
-    if (current != NULL) context->warning = warning;
     openssl.ERR_clear_error();
     return current;
+}
+
+/* A directory does not change when a file in it is overwritten, so this stands in for its size. */
+static off_t sum_of_lists(const char *name)
+{
+    char path[PATH_SIZE];
+    off_t sum = 0;
+    DIR *directory = opendir(name);
+    for (struct stat about; next_list_file(directory, name, path, &about);)
+        sum += about.st_size + about.st_ctim.tv_sec + about.st_ctim.tv_nsec;
+    if (directory != NULL) closedir(directory);
+    return sum;
 }
 
 /* True when one of the files is another than it was. A FIFO among them cancels the retries. */
@@ -210,6 +267,7 @@ static bool look(struct zkl_tls_context *context)
         struct stat about;
         if (names[i] == NULL || stat(names[i], &about) != 0) continue;
         if (S_ISFIFO(about.st_mode)) context->failed_at = 0; /* a retry would wait for a writer */
+        if (S_ISDIR(about.st_mode)) about.st_size = sum_of_lists(names[i]);
         struct version *old = &context->versions[i];
         changed = changed || old->device != about.st_dev || old->number != about.st_ino ||
                   old->size != about.st_size || old->changed.tv_sec != about.st_ctim.tv_sec ||
@@ -238,7 +296,7 @@ struct zkl_tls_context *zkl_tls_context_new(const struct zkl_tls_options *option
     context->options.password = copy(options->password, &ok);
     context->options.ciphers = copy(options->ciphers, &ok);
     look(context); /* first: what changes while it is read is read again */
-    if (ok) context->current = build(context, message);
+    if (ok) context->current = build(&context->options, message);
     if (context->current == NULL) {
         zkl_tls_context_free(context);
         return NULL;
@@ -269,7 +327,7 @@ bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, ch
     bool retries = may_retry && context->failed_at != 0 &&
                    llabs(time(NULL) - context->failed_at) >= context->retry_s;
     if (!has_changed && !retries) return true;
-    SSL_CTX *fresh = build(context, message);
+    SSL_CTX *fresh = build(&context->options, message);
     context->failed_at = fresh == NULL ? time(NULL) : 0;
     if (has_changed || context->retry_s < RETRY_MAX_S)
         context->retry_s = has_changed ? 0 : 2 * context->retry_s + 1;
@@ -280,14 +338,6 @@ bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, ch
     }
     openssl.SSL_CTX_free(context->current); /* connections keep theirs */
     context->current = fresh;
-    return true;
-}
-
-bool zkl_tls_context_take_warning(struct zkl_tls_context *context, char *message)
-{
-    if (context->warning == NULL) return false;
-    snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%.300s: %s", context->options.ca, context->warning);
-    context->warning = NULL;
     return true;
 }
 
@@ -337,6 +387,17 @@ int64_t zkl_tls_seconds(const ASN1_TIME *time)
 int64_t zkl_tls_expiry(const X509 *certificate)
 {
     return certificate != NULL ? zkl_tls_seconds(openssl.X509_get0_notAfter(certificate)) : 0;
+}
+
+bool zkl_tls_is_valid_now(const X509 *certificate)
+{
+    return openssl.X509_cmp_current_time(openssl.X509_get0_notBefore(certificate)) < 0 &&
+           openssl.X509_cmp_current_time(openssl.X509_get0_notAfter(certificate)) > 0;
+}
+
+bool zkl_tls_is_root(X509 *certificate)
+{
+    return (openssl.X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
 }
 
 int64_t zkl_tls_context_expires(const struct zkl_tls_context *context)

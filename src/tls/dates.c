@@ -2,6 +2,7 @@
  * that nothing depends on, so only the chains of the server and of its peers are followed. */
 #include "tls/contents.h"
 #include "tls/internal.h"
+#include "tls/revocation.h"
 
 enum { PEER_CHAINS_MAX = 64 };
 
@@ -18,14 +19,21 @@ struct search {
     struct zkl_tls_dates dates;
 };
 
+bool zkl_tls_is_near(enum zkl_tls_part part, const ASN1_TIME *from, int64_t expires, int64_t now)
+{
+    enum { NOTICE_MIN_S = 300, NOTICE_MAX_S = 30 * 86400 };
+    int64_t left = expires - now, lifetime = expires - zkl_tls_seconds(from);
+    if (left <= 0 || left > NOTICE_MAX_S) return left <= 0;
+    /* Vault Agent renews a certificate with 5% to 15% left, however short its lifetime is. */
+    if (part == ZKL_TLS_CERTIFICATE) return left <= lifetime / 25;
+    return left <= NOTICE_MIN_S || left <= lifetime / 12;
+}
+
 static void add_date(struct search *search, enum zkl_tls_part part, const ASN1_TIME *from,
                      int64_t expires, const X509_NAME *name, bool is_in_trust_store)
 {
     struct zkl_tls_date *date = &search->dates.of[part];
-    int64_t left = expires - search->now, lifetime = expires - zkl_tls_seconds(from);
-    /* Agents renew earlier: Vault's with about a tenth of the lifetime left, SPIRE's with half. */
-    bool is_near = left <= ZKL_TLS_NOTICE_MIN_S ||
-                   (left <= ZKL_TLS_NOTICE_MAX_S && left <= lifetime / 12);
+    bool is_near = zkl_tls_is_near(part, from, expires, search->now);
     bool is_first = is_near == date->is_near ? expires < date->expires : is_near;
     if (expires == 0 || (date->expires != 0 && !is_first)) return;
     *date = (struct zkl_tls_date) { expires, is_near, is_in_trust_store, "" };
@@ -43,8 +51,7 @@ static void add_certificate(struct search *search, enum zkl_tls_part part, const
 static void add_crl(struct search *search, const X509 *ca)
 {
     const X509_NAME *issuer = openssl.X509_get_subject_name(ca);
-    X509_VERIFY_PARAM *checks = openssl.X509_STORE_CTX_get0_param(search->store);
-    if ((openssl.X509_VERIFY_PARAM_get_flags(checks) & X509_V_FLAG_CRL_CHECK) == 0) return;
+    if (!zkl_tls_has_lists(search->store)) return;
     OPENSSL_STACK *lists = (void *)openssl.X509_STORE_CTX_get1_crls(search->store, issuer);
     const ASN1_TIME *from = NULL;
     int64_t last = 0;
@@ -52,14 +59,11 @@ static void add_crl(struct search *search, const X509 *ca)
         const ASN1_TIME *start = openssl.X509_CRL_get0_lastUpdate(list);
         const ASN1_TIME *end = openssl.X509_CRL_get0_nextUpdate(list);
         int64_t expires = end != NULL ? zkl_tls_seconds(end) : INT64_MAX;
-        AUTHORITY_KEYID *key = openssl.X509_CRL_get_ext_d2i(list, NID_authority_key_identifier,
-                                                            NULL, NULL);
         if (expires > last && zkl_tls_seconds(start) <= search->now &&
-            openssl.X509_check_akid(ca, key) == X509_V_OK) {
+            zkl_tls_list_names_key(list, ca)) {
             last = expires;
             from = start;
         }
-        openssl.AUTHORITY_KEYID_free(key);
         openssl.X509_CRL_free(list); /* the store keeps its reference */
     }
     openssl.OPENSSL_sk_free(lists);
@@ -103,26 +107,23 @@ static X509 *longest_trusted(struct search *search, X509 *issued)
     return best;
 }
 
-static bool is_root(X509 *certificate)
-{
-    return (openssl.X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
-}
-
-/* Verification ends at the first issuer in the trust store, and checks only the leaf for revocation.
+/* Verification ends at the first issuer in the trust store, and only the leaf's CRL must be current.
  * What a peer presents is left out, because no file of this server can renew it. */
 static void add_chain(struct search *search, X509 *leaf, const OPENSSL_STACK *chain,
                       enum owner owner)
 {
     X509 *at = leaf, *issuer = NULL;
     int64_t issued = zkl_tls_seconds(openssl.X509_get0_notBefore(leaf));
-    for (int i = 0; i < ZKL_TLS_CHAIN_MAX && at != NULL && (owner == PEER || !is_root(at)); i++) {
+    for (int i = 0; i < ZKL_TLS_CHAIN_MAX && at != NULL && (owner == PEER || !zkl_tls_is_root(at));
+         i++) {
         X509 *trusted = longest_trusted(search, at);
         at = longest_lived(chain, at, search->now);
-        if (trusted != NULL && (owner != OWN || at == NULL || is_root(trusted))) at = trusted;
+        if (trusted != NULL && (owner != OWN || at == NULL || zkl_tls_is_root(trusted)))
+            at = trusted;
         if (i == 0) issuer = at;
         /* A chain can end in a leftover, such as a cross-certificate, that this leaf never needed. */
         if (at != trusted && owner != PEER &&
-            (zkl_tls_expiry(at) > issued || (i == 0 && !is_root(at))))
+            (zkl_tls_expiry(at) > issued || (i == 0 && !zkl_tls_is_root(at))))
             add_certificate(search, ZKL_TLS_CA, at, false);
         if (trusted == NULL) continue;
         search->is_store_used = true;

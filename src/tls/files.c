@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/saved_text.h"
 #include "base/utf8.h"
 #include "host/input_file.h"
 #include "host/invisible.h"
@@ -21,6 +22,9 @@ static const uint8_t der[] = { 0x30 }, jks[] = { 0xfe, 0xed, 0xfe, 0xed },
                      jceks[] = { 0xce, 0xce, 0xce, 0xce };
 #define BEGINS_WITH(bytes, magic)                                                                  \
     ((bytes).size >= sizeof(magic) && memcmp((bytes).base, magic, sizeof(magic)) == 0)
+#define BEGINS_WITH_TEXT(bytes, text)                                                              \
+    ((bytes).size >= sizeof(text) - 1 && memcmp((bytes).base, text, sizeof(text) - 1) == 0)
+#define CONTAINS(bytes, text) (memmem((bytes).base, (bytes).size, text, sizeof(text) - 1) != NULL)
 
 static void say(char *message, const char *name, const char *what)
 {
@@ -59,11 +63,38 @@ static bool read_pem_key(struct zkl_tls_reading *reading, struct zkl_slice bytes
                         reading->name);
 }
 
+/* OpenSSL skips a list whose first line is damaged, so this also counts the first and last lines. */
+static bool read_lists(struct zkl_tls_reading *reading, struct zkl_slice bytes)
+{
+    OPENSSL_STACK *lists = reading->file->revocations;
+    int marks = 0;
+    while (bytes.size > 0) {
+        struct zkl_slice rest = bytes, line = zkl_saved_text_line(&bytes);
+        if (line.size == 0 || line.base[0] == '#') continue;
+        if (BEGINS_WITH_TEXT(line, "-----END ") && CONTAINS(line, "-----BEGIN "))
+            return zkl_tls_fail(reading, "END and BEGIN are on one line; add a line break");
+        marks += CONTAINS(line, "CRL-----") || CONTAINS(line, "END X509 CRL");
+        if (!BEGINS_WITH_TEXT(line, "-----BEGIN X509 CRL-----")) continue;
+        BIO *text = openssl.BIO_new_mem_buf(rest.base, (int)rest.size);
+        X509_CRL *list = openssl.PEM_read_bio_X509_CRL(text, NULL, NULL, (void *)(uintptr_t)"");
+        openssl.BIO_free(text);
+        if (list != NULL && openssl.OPENSSL_sk_push(lists, list) > 0) continue;
+        openssl.X509_CRL_free(list);
+        marks = -1;
+        break;
+    }
+    return marks == 2 * openssl.OPENSSL_sk_num(lists) ||
+           zkl_tls_fail(reading,
+                        "a revocation list (CRL) is damaged, incomplete or indented; replace "
+                        "it with the output of `openssl crl -in LIST`");
+}
+
 /* A PEM file is gone through once for each kind of thing, which passes over the others. */
 static bool read_pem(struct zkl_tls_reading *reading, struct zkl_slice bytes)
 {
     struct zkl_tls_file *file = reading->file;
     file->is_pem = true;
+    if (!reading->wants_keys && !read_lists(reading, bytes)) return false;
     void *one, *password = (void *)(uintptr_t)reading->passwords[0];
     BIO *text = openssl.BIO_new_mem_buf(bytes.base, (int)bytes.size);
     while ((one = openssl.PEM_read_bio_X509(text, NULL, NULL, password)) != NULL) {
@@ -72,34 +103,40 @@ static bool read_pem(struct zkl_tls_reading *reading, struct zkl_slice bytes)
     bool complete = ERR_GET_REASON(openssl.ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     openssl.BIO_free(text);
     if (!complete) return zkl_tls_fail(reading, ZKL_TLS_CERTIFICATE_IS_INVALID);
-    text = openssl.BIO_new_mem_buf(bytes.base, (int)bytes.size);
-    while ((one = openssl.PEM_read_bio_X509_CRL(text, NULL, NULL, password)) != NULL) {
-        openssl.OPENSSL_sk_push(file->revocations, one);
-    }
-    if (ERR_GET_REASON(openssl.ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-        file->warning =
-            "a damaged revocation list (CRL) is ignored, as are those after it; replace it";
-    openssl.BIO_free(text);
     openssl.ERR_clear_error();
     EVP_PKEY *key = NULL;
     return read_pem_key(reading, bytes, &key) &&
            (key == NULL || zkl_tls_add_identity(reading, key) != NULL);
 }
 
-/* OpenSSL's PEM reader skips such a list like a comment. */
-static bool has_der_crl(struct zkl_slice bytes)
+/* A list begins with a version, an algorithm and a name, and then has a time. In a certificate,
+ * another sequence comes before the time. The rest of the list may be missing. */
+static bool has_der_list(struct zkl_slice bytes)
 {
-    enum { HEAD_SIZE = 24 }; /* has the tag of the signature's algorithm, which no text contains */
-    bool is_found = false;
-    for (size_t i = 0; !is_found && i + HEAD_SIZE <= bytes.size; i++) {
-        const uint8_t *at = bytes.base + i;
-        if (*at != der[0] || memchr(at, V_ASN1_OBJECT, HEAD_SIZE) == NULL) continue;
-        X509_CRL *list = openssl.d2i_X509_CRL(NULL, &at, (long)(bytes.size - i));
-        is_found = list != NULL;
-        openssl.X509_CRL_free(list);
+    for (size_t i = 0; i + 3 < bytes.size; i++) {
+        const uint8_t *at = bytes.base + i, *end = bytes.base + bytes.size;
+        if (at[0] != der[0] || at[2] != V_ASN1_OBJECT) continue;
+        int tag, class, count = 0;
+        for (long size; count < 3 && at < end; count++, at += size) {
+            if (openssl.ASN1_get_object(&at, &size, &tag, &class, end - at) & 0x80) break;
+            if (count < 2 && tag != V_ASN1_SEQUENCE) break;
+        }
+        if (count == 3 && (tag == V_ASN1_UTCTIME || tag == V_ASN1_GENERALIZEDTIME)) return true;
     }
-    openssl.ERR_clear_error();
-    return is_found;
+    return false;
+}
+
+/* Returns why a file has a list that its parser would skip, or NULL. */
+static const char *unreadable_list(struct zkl_slice bytes, bool is_pem)
+{
+    if (has_der_list(bytes))
+        return "a revocation list (CRL) is in DER format; replace it with the output of "
+               "`openssl crl -inform DER -in LIST`";
+    if (CONTAINS(bytes, "C\0R\0L\0-\0-"))
+        return "a revocation list (CRL) is in UTF-16; save it as UTF-8";
+    if (!is_pem && CONTAINS(bytes, "X509 CRL-----"))
+        return "a JKS or PKCS#12 store cannot have a revocation list (CRL); use a PEM trust store";
+    return NULL;
 }
 
 /* A BCFKS store opens three sequences and then names PBES2. */
@@ -165,7 +202,7 @@ bool zkl_tls_file_parse(struct zkl_tls_file *file, enum zkl_tls_use use, struct 
         if (strcmp(converted, password) != 0)
             reading.passwords[reading.password_count++] = converted;
         openssl.ERR_clear_error();
-        done = read_any(&reading, bytes);
+        done = use == ZKL_TLS_LISTS ? read_lists(&reading, bytes) : read_any(&reading, bytes);
         openssl.ERR_clear_error();
         openssl.OPENSSL_cleanse(converted, room);
     }
@@ -214,17 +251,15 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
     struct zkl_slice bytes = { all, size };
     bool is_pem = !BEGINS_WITH(bytes, jks) && !BEGINS_WITH(bytes, jceks) &&
                   !BEGINS_WITH(bytes, der);
-    bool ignores_crl = is_pem && has_der_crl(bytes); /* before its bytes are tidied as text */
-    const char *problem = is_pem ? zkl_pem_tidy(all, &bytes.size) : NULL;
+    const char *problem = use != ZKL_TLS_KEY_STORE ? unreadable_list(bytes, is_pem) : NULL;
+    openssl.ERR_clear_error();
+    if (problem == NULL && is_pem) problem = zkl_pem_tidy(all, &bytes.size);
     if (problem != NULL) say(message, name, problem);
     bool done = problem == NULL &&
                 (zkl_tls_file_parse(file, use, bytes, name, password, message) ||
                  parse_with_tidy_password(file, use, bytes, name, password, message));
     if (!done && problem == NULL) name_invisible(password, message);
     zkl_input_file_free(text, size);
-    if (done && ignores_crl)
-        file->warning = "a revocation list (CRL) in DER format is ignored, so it revokes nothing; "
-                        "replace it with the output of `openssl crl -inform DER -in LIST`";
     if (!done || file->key_count == 0 || !zkl_secret_is_public(name, message, ZKL_TLS_MESSAGE_SIZE))
         return done;
     zkl_tls_file_drop(file);

@@ -5,7 +5,11 @@
 #include "tls/contents.h"
 #include "zklua/base.h"
 
-enum zkl_tls_use { ZKL_TLS_TRUST_STORE, ZKL_TLS_KEY_STORE };
+enum zkl_tls_use {
+    ZKL_TLS_TRUST_STORE,
+    ZKL_TLS_KEY_STORE,
+    ZKL_TLS_LISTS /* only the revocation lists, of a file in a CA directory */
+};
 
 /* False: `message`, of ZKL_TLS_MESSAGE_SIZE bytes, says why, and there is nothing to drop. */
 bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const char *name,

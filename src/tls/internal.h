@@ -9,6 +9,7 @@
  *   context.c     what many connections share
  *   connection.c  one of them
  *   dates.c       the expiry dates that a server depends on
+ *   revocation.c  enforces revocation lists, also for CAs
  *   hosts.c       compares a certificate with host names and addresses
  *   refusals.c    sentences about what is wrong with the other side
  *   review*.c     differences from Apache ZooKeeper, whose rules are in java_trust.c
@@ -30,8 +31,14 @@ const char *const *zkl_tls_context_hosts(const struct zkl_tls_context *context);
 /* In seconds since 1970; 0: there is no certificate, or nobody can tell. */
 int64_t zkl_tls_expiry(const X509 *certificate);
 int64_t zkl_tls_seconds(const ASN1_TIME *time);
+bool zkl_tls_is_valid_now(const X509 *certificate);
+bool zkl_tls_is_root(X509 *certificate);
 /* The chains that zkl_tls_note_peer has kept, oldest first. A reload keeps them. */
 OPENSSL_STACK *zkl_tls_context_peer_chains(const struct zkl_tls_context *context);
+
+/* dates.c */
+/* Whether that part is so close to its end that the log, the metrics and doctor warn. */
+bool zkl_tls_is_near(enum zkl_tls_part part, const ASN1_TIME *from, int64_t expires, int64_t now);
 
 /* connection.c. Before there are connections, and other threads; false: out of memory. */
 bool zkl_tls_prepare(void);

@@ -68,11 +68,14 @@
     X(X509_STORE_CTX_get1_certs) X(X509_STORE_CTX_get1_crls) X(X509_VERIFY_PARAM_get_flags) \
     X(X509_CRL_get0_lastUpdate) X(X509_CRL_get0_nextUpdate) X(X509_CRL_get_ext_d2i) X(X509_check_akid) \
     X(AUTHORITY_KEYID_free) X(X509_verify) \
+    /* revocation */ \
+    X(X509_CRL_get0_by_cert) X(X509_CRL_get_issuer) X(X509_CRL_verify) X(X509_STORE_CTX_get0_chain) \
+    X(ASN1_get_object) \
     /* hashes */ \
     X(EVP_Q_digest) \
     /* certificates */ \
     X(PEM_read_bio_X509) X(PEM_read_bio_X509_CRL) X(PEM_read_bio_PrivateKey) \
-    X(EVP_PKEY_free) X(X509_free) X(X509_CRL_free) X(d2i_X509_CRL) \
+    X(EVP_PKEY_free) X(X509_free) X(X509_CRL_free) \
     X(X509_STORE_add_cert) X(X509_STORE_add_crl) X(X509_STORE_set_flags) \
     X(X509_STORE_CTX_get_ex_data) X(X509_STORE_CTX_get_error) X(X509_STORE_CTX_set_error) X(X509_STORE_CTX_get_current_cert) \
     X(X509_STORE_CTX_get_error_depth) X(X509_check_host) X(a2i_IPADDRESS) \

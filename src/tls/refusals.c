@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "tls/internal.h"
+#include "tls/revocation.h"
 
 /* ---- Parts of sentences. */
 
@@ -149,7 +150,7 @@ void zkl_tls_explain_flaw(X509 *certificate, int error, int purpose, bool is_ca,
                  issuer);
         break;
     case X509_V_ERR_CERT_REVOKED:
-        snprintf(message, size, "certificate was revoked (%s)", name);
+        snprintf(message, size, "%s was revoked (%s)", kind, name);
         break;
     case X509_V_ERR_CRL_HAS_EXPIRED:
         snprintf(message, size,
@@ -207,6 +208,9 @@ static const char *cause_of(int error, const X509 *certificate)
 int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
 {
     int error = openssl.X509_STORE_CTX_get_error(checking);
+    bool is_ca = openssl.X509_STORE_CTX_get_error_depth(checking) > 0;
+    /* The peer's own certificate comes last, when all signatures have been verified. */
+    X509 *revoked = is_right && !is_ca ? zkl_tls_revoked_ca(checking) : NULL;
     /* Revocations count for whom there is a list. */
     if (!is_right && error == X509_V_ERR_UNABLE_TO_GET_CRL) {
         openssl.X509_STORE_CTX_set_error(checking, X509_V_OK);
@@ -216,7 +220,11 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
                                                   openssl.SSL_get_ex_data_X509_STORE_CTX_idx());
     struct zkl_tls *tls = openssl.SSL_get_ex_data(ssl, 0);
     X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(checking);
-    bool is_ca = openssl.X509_STORE_CTX_get_error_depth(checking) > 0;
+    if (revoked != NULL) {
+        openssl.X509_STORE_CTX_set_error(checking, X509_V_ERR_CERT_REVOKED);
+        zkl_tls_explain_flaw(revoked, X509_V_ERR_CERT_REVOKED, 0, true, zkl_tls_reason(tls));
+        return 0;
+    }
     if (is_right && is_ca) return 1;
     if (is_right || error == X509_V_ERR_HOSTNAME_MISMATCH ||
         error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
@@ -251,7 +259,7 @@ static const char *told(int alert)
     case SSL3_AD_UNSUPPORTED_CERTIFICATE:
         return "peer rejected our certificate: unsupported certificate type";
     case SSL3_AD_CERTIFICATE_REVOKED:
-        return "peer rejected our certificate: it was revoked";
+        return "peer rejected our certificate: it was revoked, or one of its CAs was";
     case SSL3_AD_CERTIFICATE_EXPIRED:
         return "peer rejected our certificate: it has expired, or a CA certificate or the peer's "
                "revocation list (CRL) has expired; check the peer's log and clock";

@@ -52,12 +52,6 @@ static bool contains(const OPENSSL_STACK *list, const X509 *certificate)
     return false;
 }
 
-static bool is_valid_now(const X509 *certificate)
-{
-    return openssl.X509_cmp_current_time(openssl.X509_get0_notBefore(certificate)) < 0 &&
-           openssl.X509_cmp_current_time(openssl.X509_get0_notAfter(certificate)) > 0;
-}
-
 static bool has_same_subject(const X509 *one, const X509 *other)
 {
     return openssl.X509_NAME_cmp(openssl.X509_get_subject_name(one),
@@ -112,9 +106,10 @@ static bool is_rejected(const struct review *review, X509 *certificate, bool is_
 static bool is_superseded(const struct review *review, const X509 *certificate)
 {
     const OPENSSL_STACK *all = review->trusted.certificates;
-    if (is_valid_now(certificate)) return false;
+    if (zkl_tls_is_valid_now(certificate)) return false;
     for (int i = 0; i < openssl.OPENSSL_sk_num(all); i++) {
-        if (is_same_identity(at(all, i), certificate) && is_valid_now(at(all, i))) return true;
+        if (is_same_identity(at(all, i), certificate) && zkl_tls_is_valid_now(at(all, i)))
+            return true;
     }
     return false;
 }
@@ -205,8 +200,6 @@ static void review_trust_store(struct review *review)
         if (!contains(anchors, at(all, i))) review_untrusted(review, at(all, i), anchors);
     }
     openssl.OPENSSL_sk_free(anchors);
-    if (review->trusted.warning != NULL)
-        add(review, true, NULL, "%s: %s", review->options->ca, review->trusted.warning);
     if (openssl.OPENSSL_sk_num(review->trusted.revocations) > 0) {
         add(review, false, "keep the lists current, or remove them from the file",
             "%s has revocation lists (CRLs), which Apache ZooKeeper ignores. zklua rejects revoked "
@@ -233,8 +226,7 @@ static void review_presented_chain(struct review *review, const OPENSSL_STACK *c
     openssl.SSL_CTX_ctrl(review->context, SSL_CTRL_GET_CHAIN_CERTS, 0, (void *)&presented);
     for (int i = 1; i < openssl.OPENSSL_sk_num(chain); i++) {
         X509 *issuer = at(chain, i);
-        if (contains(presented, issuer) || (openssl.X509_get_extension_flags(issuer) & EXFLAG_SS))
-            continue;
+        if (contains(presented, issuer) || zkl_tls_is_root(issuer)) continue;
         int error = verify(review, issuer, issuer, X509_V_FLAG_NO_CHECK_TIME);
         zkl_tls_explain_flaw(issuer, error != X509_V_OK ? error : X509_V_ERR_CA_MD_TOO_WEAK, 0,
                              true, why);
@@ -252,7 +244,7 @@ static void review_member_chain(struct review *review, const OPENSSL_STACK *chai
     for (int i = 0; i < openssl.OPENSSL_sk_num(chain); i++) {
         X509 *certificate = at(chain, i);
         if (contains(review->trusted.certificates, certificate) ||
-            (i > 0 && (openssl.X509_get_extension_flags(certificate) & EXFLAG_SS)))
+            (i > 0 && zkl_tls_is_root(certificate)))
             return;
         for (size_t p = 0; p < review->purpose_count; p++) {
             int purpose = review->purposes[p];
@@ -278,7 +270,7 @@ static void review_key_store(struct review *review, bool is_member)
         if (openssl.X509_cmp(own, chosen) == 0) {
             review_presented_chain(review, chain);
             if (is_member) review_member_chain(review, chain);
-        } else if (!has_same_subject(own, chosen) && is_valid_now(own) &&
+        } else if (!has_same_subject(own, chosen) && zkl_tls_is_valid_now(own) &&
                    zkl_java_allows_purpose(own, X509_PURPOSE_SSL_SERVER)) {
             char name[ZKL_TLS_NAMES_SIZE], other[ZKL_TLS_NAMES_SIZE];
             zkl_tls_write_name(openssl.X509_get_subject_name(chosen), name);
@@ -319,10 +311,6 @@ void zkl_tls_review_stores(const struct zkl_tls_context *context, bool is_member
     if (review.purpose_count > 0 && options->ca != NULL) {
         read_again(&review, &review.trusted, ZKL_TLS_TRUST_STORE, options->ca,
                    options->ca_password);
-    } else if (review.purpose_count > 0) {
-        add(&review, false, "set ssl.trustStore.location, or ssl.clientAuth=none",
-            "without a trust store, zklua accepts client certificates from every CA that the "
-            "system trusts; Apache ZooKeeper accepts none");
     }
     review_key_store(&review, is_member);
     review_trust_store(&review);

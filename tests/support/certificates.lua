@@ -127,10 +127,11 @@ function Made:issue(name, options)
   return self
 end
 
---- Takes one back: ca.crl lists it.
-function Made:revoke(name)
-  self:openssl(("ca -config ca.cnf -cert ca.pem -keyfile ca.key -revoke %s.pem"):format(name))
-  self:openssl("ca -config ca.cnf -cert ca.pem -keyfile ca.key -gencrl -out ca.crl")
+--- Revokes a certificate of the CA `by` (default "ca"). BY.crl lists it, and so does each later `crl` of that CA.
+function Made:revoke(name, by)
+  local ca = ("ca -config BY.cnf -cert BY.pem -keyfile BY.key "):gsub("BY", by or "ca")
+  self:openssl(ca .. ("-revoke %s.pem"):format(name))
+  self:openssl(ca .. ("-gencrl -out %s.crl"):format(by or "ca"))
 end
 
 --- NAME.p12 with certificate, key and authority, as Apache's servers take it, too.

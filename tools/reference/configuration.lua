@@ -147,8 +147,6 @@ These rules apply to clients and servers. The format of a file is detected from 
 * Of several keys, zklua uses the first whose certificate is valid and allows the role (client or server). A server also
   offers other key types with the same subject. It does not choose by host name.
 * Only the first key of a PEM file is used.
-* A revocation list (CRL) in a PEM trust store is enforced for the peer's own certificate, not for its CAs. Apache
-  ZooKeeper ignores it.
 * All certificates in a PEM trust store are trusted. Of several with one subject, Apache ZooKeeper trusts only the last.
 * All certificates in a PKCS#12 trust store are trusted. Apache ZooKeeper trusts only those that `keytool` marked; zklua
   does so only in a marked file that is encrypted with an old cipher, such as RC2-40.
@@ -164,6 +162,19 @@ At Debian's OpenSSL security level 2, zklua rejects these certificates, unlike J
 * a trusted certificate that has expired, is not yet valid, or has an unknown critical extension;
 * a trusted CA of version 1 that is not self-signed, or whose path length or name constraints are violated;
 * a peer's own trusted certificate whose `keyUsage` or `nsCertType` forbids its role.
+
+### Revocation lists
+
+Clients and servers enforce the revocation lists (CRLs) in a PEM trust store at each new handshake. Apache ZooKeeper
+ignores them. In a CA directory, the lists are read from the links of `openssl rehash`, and from files named `*.crl`,
+`*.pem` or `*.der`.
+
+* A peer is rejected if a list names its certificate, a CA in its chain, or a CA above that chain in the trust store. If
+  the trust store has several certificates for one CA key, a valid one that is not revoked is enough.
+* A CA needs no list. If its list has expired, the peers that it has signed itself are rejected. The CAs that it has
+  signed are rejected only if the list names them.
+* A list that is damaged, in DER format, or appended to a JKS or PKCS#12 store is an error. After a reload with that
+  error, the previous files stay in use, and the log has the cause.
 ]]
 
 AFTER["zkServer.sh"] = [[

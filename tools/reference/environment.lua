@@ -38,7 +38,7 @@ M.READ = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",
       default = "`tls` in `rc.lua`, else `off`" },
     { "ZKLUA_TLS_CA", "file with the trusted CA certificates, or a directory prepared with `openssl rehash`; "
-      .. "revocation lists in a PEM file apply",
+      .. "their revocation lists apply",
       default = "the system trust store" },
     { "ZKLUA_TLS_CERT", "file with the client certificate, for mutual TLS" },
     { "ZKLUA_TLS_KEY", "file with the private key of the client certificate", default = "the certificate file" },

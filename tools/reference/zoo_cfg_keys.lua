@@ -224,7 +224,7 @@ M.APPLIED = {
       "Needed only for `EnsembleAuthenticationProvider`. The SASL, X509, IP and digest classes are accepted; "
       .. "others are ignored with a note." },
   } },
-  { title = "TLS for clients", rows = with_tls_files("ssl.", "client", "the system's", {
+  { title = "TLS for clients", rows = with_tls_files("ssl.", "client", "none is trusted", {
     { "secureClientPort", "Port for clients that use TLS. Without a key store it stays closed; that is an error if "
       .. "there is no other client port." },
     { "secureClientPortAddress", "Address on which `secureClientPort` listens.", default = ALL_ADDRESSES },

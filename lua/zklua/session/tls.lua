@@ -93,10 +93,6 @@ function M.context(runtime, options)
     end
     runtime.tls_contexts[key] = context
   end
-  local warning = context:take_warning()
-  if warning then
-    runtime:log("warning", "tls: " .. warning)
-  end
   return context
 end
 

@@ -50,8 +50,8 @@ struct zkl_tls_options {
     bool is_server;
     enum zkl_tls_verify verify;
     bool asks_address;       /* a client's has to be for the address that zkl_tls_new is told */
-    const char *ca;          /* who is trusted: a file, also with revocations (PEM), which then count, or
-                                a directory as c_rehash makes it; NULL: whom this system trusts */
+    const char *ca;          /* the trust store, a file or a directory as c_rehash makes it, whose
+                                revocation lists apply. NULL: the system's CAs; for a server, none */
     const char *ca_password; /* of a PKCS#12 or JKS trust store */
     const char *cert;        /* ours, with those up to its authority; a server has to have one */
     const char *key;         /* its key; NULL: it is in the same file */
@@ -79,8 +79,6 @@ void zkl_tls_context_free(struct zkl_tls_context *context);
  * cannot be used, `message` says why, and new connections go on with what was read before. Later calls
  * with `may_retry` repeat that reload with a backoff, and return false only for a new cause. */
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, char *message);
-/* True, once for each load of a trust store with a revocation list that was ignored: see `message`. */
-bool zkl_tls_context_take_warning(struct zkl_tls_context *context, char *message);
 /* The context's own copy of its options. */
 const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 
@@ -142,8 +140,9 @@ bool zkl_tls_was_resumed(const struct zkl_tls *tls);
 size_t zkl_tls_subject(const struct zkl_tls *tls, char *text, size_t size);
 
 /* When the certificate expires that the peer has shown, right or not, in seconds since 1970; 0: it has
- * shown none yet. Known before the handshake is done, and also where that fails. */
-int64_t zkl_tls_expires(const struct zkl_tls *tls);
+ * shown none yet. Known before the handshake is done, and also where that fails. `is_near` is as in
+ * zkl_tls_date. */
+int64_t zkl_tls_expires(const struct zkl_tls *tls, bool *is_near);
 
 /* When the certificate of this context expires, in seconds since 1970; 0: it has none. */
 int64_t zkl_tls_context_expires(const struct zkl_tls_context *context);

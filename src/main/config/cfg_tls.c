@@ -195,7 +195,8 @@ void zkl_cfg_check_tls(struct zkl_cfg_reader *reader)
     bool for_members = check_quorum_tls(reader), for_admin = check_admin_tls(reader);
     if (for_members || for_admin) read_passwords(reader, &reader->cfg->quorum_tls.files);
     bool is_served = zkl_cfg_has_client_tls(reader->cfg);
-    if (tls->address[0] != '\0' && tls->port < 0 && !zkl_lines_have_tls_port(reader->cfg)) {
+    if (tls->address[0] != '\0' && tls->port < 0 &&
+        !zkl_lines_have_port(reader->cfg, ZKL_CLIENTS_TLS)) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR,
                     "secureClientPortAddress requires secureClientPort, which is not set");
     }
@@ -210,10 +211,14 @@ void zkl_cfg_check_tls(struct zkl_cfg_reader *reader)
                     "TLS requires a certificate and its key: set ssl.keyStore.location");
     }
     if (tls->files.ca[0] == '\0' && tls->files.verify != ZKL_TLS_UNCHECKED) {
+        bool serves_nobody = tls->files.verify == ZKL_TLS_REQUIRED &&
+                             reader->cfg->client_port < 0 &&
+                             !zkl_lines_have_port(reader->cfg, ZKL_CLIENTS_PLAIN);
         zkl_cfg_say(
-            reader, ZKL_CFG_NOTE,
-            "without ssl.trustStore.location, client certificates from any CA in the system "
-            "trust store are accepted, and anyone can obtain one; set it to your own CA");
+            reader, serves_nobody ? ZKL_CFG_ERROR : ZKL_CFG_NOTE,
+            "without ssl.trustStore.location, every TLS client%s is rejected: set it to the "
+            "CA certificates that sign the clients' certificates, or set ssl.clientAuth=none",
+            tls->files.verify == ZKL_TLS_WANTED ? " that presents a certificate" : "");
     }
     read_passwords(reader, &tls->files);
 }

@@ -14,7 +14,7 @@ static bool is_true(const char *value)
 bool zkl_cfg_has_client_tls(const struct zkl_zoo_cfg *cfg)
 {
     return cfg->tls.port >= 0 || cfg->tls.at_client_port ||
-           (cfg->tls.files.cert[0] != '\0' && zkl_lines_have_tls_port(cfg));
+           (cfg->tls.files.cert[0] != '\0' && zkl_lines_have_port(cfg, ZKL_CLIENTS_TLS));
 }
 
 bool zkl_cfg_has_quorum_tls(const struct zkl_zoo_cfg *cfg)
@@ -57,7 +57,7 @@ void zkl_cfg_tls_provider(struct zkl_cfg_reader *reader, const char *key, const 
                     "setting, and write ACLs for the subjects of the certificates");
 }
 
-static bool trusts_system(const struct zkl_zoo_cfg *cfg)
+static bool lacks_trust_store(const struct zkl_zoo_cfg *cfg)
 {
     return zkl_cfg_has_client_tls(cfg) && cfg->tls.files.ca[0] == '\0' &&
            cfg->tls.files.verify != ZKL_TLS_UNCHECKED;
@@ -66,7 +66,7 @@ static bool trusts_system(const struct zkl_zoo_cfg *cfg)
 void zkl_cfg_java_trust_store(struct zkl_cfg_reader *reader, const char *key, const char *value)
 {
     (void)key, (void)value;
-    zkl_cfg_refuse_if(reader, trusts_system,
+    zkl_cfg_refuse_if(reader, lacks_trust_store,
                       "Java's default trust store is not used; name that file in "
                       "ssl.trustStore.location",
                       "no TLS port depends on Java's default trust store");

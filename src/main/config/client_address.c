@@ -97,10 +97,10 @@ bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_l
            merge(tls, own, ZKL_CLIENTS_TLS, tell, user);
 }
 
-bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg)
+bool zkl_lines_have_port(const struct zkl_zoo_cfg *cfg, int kind)
 {
     for (size_t i = 0; i < cfg->server_count; i++) {
-        if (cfg->servers[i].clients[ZKL_CLIENTS_TLS].port >= 0) return true;
+        if (cfg->servers[i].clients[kind].port >= 0) return true;
     }
     return false;
 }

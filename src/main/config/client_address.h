@@ -10,6 +10,7 @@
 bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_line *own,
                               zkl_cfg_tell_fn *tell, void *user);
 
-bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg);
+/* `kind` is ZKL_CLIENTS_PLAIN or ZKL_CLIENTS_TLS. */
+bool zkl_lines_have_port(const struct zkl_zoo_cfg *cfg, int kind);
 
 #endif

@@ -64,7 +64,6 @@ static enum state certificates(const struct zkl_plan *plan)
     return plan->tls.cert != NULL && plan->tls.verify == ZKL_TLS_REQUIRED ? REQUIRED : ABSENT;
 }
 
-/* Without a trust store, a certificate from any of the system's CAs is accepted. */
 static enum state own_authority(const struct zkl_plan *plan)
 {
     if (plan->tls.cert == NULL) return UNUSED;

@@ -87,8 +87,6 @@ static void look_at_files(struct zkl_handshakes *all)
     } else if (zkl_tls_context_expires(all->context) != expired) {
         zkl_log(ZKL_LOG_INFO, "TLS: certificate reloaded");
     }
-    if (zkl_tls_context_take_warning(all->calling != NULL ? all->calling : all->context, message))
-        zkl_log(ZKL_LOG_WARNING, "TLS: %s", message);
     int64_t now = all->checked_ms / 1000;
     zkl_tls_find_dates(all->context, all->calling, now, &all->next_dates);
     zkl_tls_expiry_warn(&all->log, all->options.port, all->options.tls, &all->next_dates, now);

@@ -25,9 +25,8 @@ static void warn(enum zkl_tls_port port, int part, const struct zkl_tls_date *da
         ZKL_LOG_WARNING,
         "the %s%s in %s %s on %s: %s no %s%s can connect with TLS; replace the file (no restart "
         "is needed)",
-        PARTS[part], is_own ? "" : date->name, file != NULL ? file : "the system's trust store",
-        is_over ? "expired" : "expires", text, is_over ? "now" : "after that,", PEERS[port],
-        is_own ? "" : " that depends on it");
+        PARTS[part], is_own ? "" : date->name, file, is_over ? "expired" : "expires", text,
+        is_over ? "now" : "after that,", PEERS[port], is_own ? "" : " that depends on it");
 }
 
 void zkl_tls_expiry_warn(struct zkl_tls_expiry_log *log, enum zkl_tls_port port,
@@ -38,15 +37,11 @@ void zkl_tls_expiry_warn(struct zkl_tls_expiry_log *log, enum zkl_tls_port port,
         const struct zkl_tls_date *date = &dates->of[part];
         int64_t last = log->warned[part].at;
         bool is_over = date->expires <= now;
-        /* As in doctor, this certificate gets the longest notice, whatever its lifetime. */
-        bool is_near = part == ZKL_TLS_CERTIFICATE && port == ZKL_TLS_CLIENT_PORT
-                           ? date->expires != 0 && date->expires - now <= ZKL_TLS_NOTICE_MAX_S
-                           : date->is_near;
         bool is_logged = log->warned[part].expires == date->expires &&
                          last / DAY_S == now / DAY_S && (date->expires <= last) == is_over;
-        log->warned[part].expires = is_near ? date->expires : 0;
+        log->warned[part].expires = date->is_near ? date->expires : 0;
         log->warned[part].at = now;
-        if (is_near && !is_logged)
+        if (date->is_near && !is_logged)
             warn(port, part, date, date->is_in_trust_store ? files->ca : files->cert, is_over);
     }
 }

@@ -2,6 +2,7 @@
 local apache = require "support.apache"
 local certificates = require "support.certificates"
 local core = require "zklua.core"
+local file = require "support.file"
 local program = require "support.program"
 local uv = require "luv"
 local zkserver = require "support.zkserver"
@@ -16,8 +17,7 @@ local function context(options)
   return core.tls(given)
 end
 
---- Runs a mutual handshake. Returns the subjects of the server and of the client, or why it failed.
-local function meet(server, client)
+local function shake_hands(server, client)
   server.server = true
   local near, far = assert(context(client)):connection("localhost"), assert(context(server)):connection()
   near:feed()
@@ -25,6 +25,12 @@ local function meet(server, client)
     far:feed(near:output())
     near:feed(far:output())
   end
+  return near, far
+end
+
+--- Runs a mutual handshake. Returns the subjects of the server and of the client, or why it failed.
+local function meet(server, client)
+  local near, far = shake_hands(server, client)
   if near:state() ~= "open" or far:state() ~= "open" then
     return select(2, near:state()) or select(2, far:state())
   end
@@ -65,28 +71,130 @@ describe("a PEM trust store", function()
     folder:remove()
   end)
 
-  local function warning(text)
-    return assert(core.tls({ ca = folder:write("trust", text) })):take_warning()
+  local function problem(text)
+    return (select(2, core.tls({ ca = folder:write("trust", text) })))
   end
 
-  it("loads with a warning if it has a revocation list in DER format", function()
-    for _, text in ipairs({ ca .. der, ca .. der .. ca, ca .. pem .. der .. "\n", ca .. "# 2030\r\n" .. der .. der }) do
-      assert.matches("trust: a revocation list (CRL) in DER format is ignored", warning(text), 1, true)
+  it("is refused if it has a revocation list in DER format, even a truncated one", function()
+    for _, text in ipairs({ ca .. der, ca .. der .. ca, der .. ca, ca .. pem .. der .. "\n",
+      ca .. "# 2030\r\n" .. der .. der, ca .. der:sub(1, -40) }) do
+      assert.matches("trust: a revocation list (CRL) is in DER format", problem(text), 1, true)
     end
   end)
 
-  it("loads with a warning if it has a damaged revocation list", function()
-    assert.matches("a damaged revocation list", warning(ca .. pem:gsub("\n[^\n]+", "", 1)))
+  it("is refused if any line of a revocation list is missing, cut off or changed", function()
+    for from, line, to in pem:gmatch("()([^\n]+\n)()") do
+      assert.matches("(CRL) is damaged", problem(ca .. pem:sub(1, from - 1) .. pem:sub(to) .. ca), 1, true, line)
+      assert.matches("(CRL) is damaged", problem(ca .. pem:sub(1, from + (from == 1 and #line or 9))), 1, true, line)
+    end
+    folder:write("changed.der", der:sub(1, -2) .. string.char((der:byte(-1) + 1) % 256))
+    folder:openssl("crl -inform DER -in changed.der -out changed.pem")
+    assert.matches("(CRL) is damaged", problem(ca .. folder:read("changed.pem")), 1, true)
   end)
 
-  it("loads without a warning whatever text surrounds its entries", function()
+  it("is refused with the cause if a revocation list was appended in a form that OpenSSL skips", function()
+    assert.matches("indented", problem(ca .. pem:gsub("[^\n]+", "  %0")))
+    assert.matches("UTF%-16", problem(ca .. pem:gsub(".", "%0\0")))
+    assert.matches("add a line break", problem(ca:sub(1, -2) .. pem))
+    for _, name in ipairs({ "trust.jks", "trust-open.p12" }) do
+      assert.matches("use a PEM trust store", problem(file.read("tests/c/tls/stores/" .. name) .. pem))
+    end
+  end)
+
+  it("loads whatever text surrounds its entries", function()
     folder:openssl("x509 -in ca.pem -text -out ca.txt")
     folder:openssl("crl -in list.pem -text -out list.txt")
     for _, text in ipairs({ ca, ca .. pem, folder:read("ca.txt") .. folder:read("list.txt"), ca .. "\0\26",
       "Bag Attributes\n    localKeyID: 30 82 06\n" .. ca, "\239\187\191" .. (ca .. pem):gsub("\n", "\r\n"),
-      "# 2030\226\130\172 J\195\188rgen, 0\130\252\n" .. ca, ca .. folder:read("ca.key"):gsub("PRIVATE", "OTHER") }) do
-      assert.is_nil(warning(text))
+      "# 2030\226\130\172 J\195\188rgen, 0\130\252\n" .. ca, ca .. folder:read("ca.key"):gsub("PRIVATE", "OTHER"),
+      ca .. pem:sub(1, -2), ca .. pem:gsub("[^\n]+", "# %0") }) do
+      assert.is_nil(problem(text))
     end
+  end)
+end)
+
+describe("revocation", function()
+  local function text(names)
+    return (names:gsub("(%S+) ?", function(name) return made:read(name:find("%.") and name or name .. ".pem") end))
+  end
+
+  setup(function()
+    made = certificates.new()
+    for _, ca in ipairs({ { "good", "ca" }, { "stolen", "ca" }, { "below", "stolen" }, { "fired", "good" } }) do
+      made:dated_authority(ca[1], { from = -9, to = 90, by = ca[2] })
+      made:issue("of_" .. ca[1], { by = ca[1], hosts = "DNS:localhost" })
+    end
+    made:dated_authority("reissued", { from = -1, to = 90, by = "ca", renews = "stolen" })
+    made:dated_authority("lapsed", { from = -9, to = -1, by = "ca", renews = "stolen" })
+    made:dated_authority("rekeyed", { from = -1, to = 90, by = "ca", subject = "stolen" })
+    made:revoke("stolen") -- ca.crl is of version 1, and names no key
+    made:revoke("fired", "good")
+    made:crl("keyed", "ca", -1, 30)
+    made:crl("expired", "ca", -9, -1)
+    made:authority("was") -- another root with the name of "ca", whose list has the serial number of "good"
+    made:openssl("req -x509 -config ca.cnf -extensions authority -key was.key -out was.pem -subj /O=Specs/CN=ca")
+    made:issue("namesake", { by = "was" }):revoke("namesake", "was")
+    made:issue("own", { hosts = "DNS:localhost" })
+    write_private("own.both", text("own own.key"))
+  end)
+
+  teardown(function()
+    made:remove()
+  end)
+
+  -- Returns what a server says of that chain, after checking that a client says the same.
+  local function verdict(trust, chain)
+    local peer = write_private("peer", text(chain .. " " .. chain:match("%S+") .. ".key"))
+    local _, far = shake_hands({ cert = "own.both", ca = trust }, { cert = peer, verify = "unchecked" })
+    local near = shake_hands({ cert = peer, verify = "unchecked" }, { ca = trust })
+    assert.same({ far:state() }, { near:state() })
+    local state, why = far:state()
+    return why and why:gsub(",O=Specs", "") or state
+  end
+
+  local STOLEN = "CA certificate was revoked (CN=stolen)"
+
+  for _, trust in ipairs({ "ca ca.crl", "ca keyed", "ca good stolen ca.crl", "ca good stolen keyed",
+    "ca expired good.crl", "ca was was.crl keyed", "good stolen keyed", "ca lapsed rekeyed stolen keyed" }) do
+    it("of a CA rejects its certificates, and no others, with the trust store: " .. trust, function()
+      made:write("trust", text(trust))
+      assert.equal("open", verdict("trust", "of_good good"))
+      assert.equal(STOLEN, verdict("trust", "of_stolen stolen"))
+      assert.equal(STOLEN, verdict("trust", "of_below below stolen"))
+    end)
+  end
+
+  for _, case in ipairs({
+    { "a CA above the trusted one", "ca stolen below keyed", "of_below", STOLEN },
+    { "the CA of a trusted peer", "ca stolen of_stolen keyed", "of_stolen", STOLEN },
+    { "a CA whose issuer only the peer has", "ca good.crl", "of_fired fired good",
+      "CA certificate was revoked (CN=fired)" },
+    { "a CA that was reissued", "ca keyed", "of_stolen reissued", "open" },
+    { "a CA that is in the trust store before its successor", "ca stolen reissued keyed", "of_stolen", "open" },
+    { "a CA that is in the trust store after its successor", "ca reissued stolen keyed", "of_stolen", "open" },
+  }) do
+    it((case[4] == "open" and "does not apply to " or "applies to ") .. case[1], function()
+      made:write("trust", text(case[2]))
+      assert.equal(case[4], verdict("trust", case[3]))
+    end)
+  end
+
+  it("applies in a CA directory, whose lists are checked and reloaded", function()
+    made:openssl("version && mkdir trusted && cp ca.pem good.pem trusted && openssl rehash trusted")
+    made:openssl("x509 -in ca.pem -outform DER -out trusted/ca.der")
+    assert.equal("open", verdict("trusted", "of_stolen stolen"))
+    made:write("trusted/list.pem", text("keyed")) -- it needs no link
+    assert.equal(STOLEN, verdict("trusted", "of_stolen stolen"))
+    made:openssl("rehash trusted")
+    assert.equal("open", verdict("trusted", "of_good"))
+    made:issue("gone", { by = "good", hosts = "DNS:localhost" }):revoke("gone", "good")
+    made:write("trusted/good.crl", text("good.crl"))
+    assert.equal("certificate was revoked (CN=gone)", verdict("trusted", "gone"))
+    local loaded = assert(context({ ca = "trusted" }))
+    made:openssl("crl -in good.crl -outform DER -out trusted/good.crl")
+    assert.matches("good.crl: a revocation list (CRL) is in DER format", select(2, loaded:refresh()), 1, true)
+    made:write("trusted/good.crl", "<html>Not found</html>")
+    assert.matches("good.crl: no revocation list", refusal({ ca = "trusted" }))
   end)
 end)
 

@@ -254,7 +254,7 @@ describe("a server with TLS", function()
   end)
 
   it("tells that its certificate expires, at the start and when there is a new one", function()
-    made:issue("soon", { hosts = "DNS:localhost", to = 20 })
+    made:issue("soon", { hosts = "DNS:localhost", from = -710, to = 20 })
     local cert, key = made:file("soon.pem"), made:file("soon.key")
     local server = serve("--cert", cert, "--key", key)
     server:logs("the certificate in %S+soon.pem expires on %d+%-%d+%-%d+ %d+:%d+ UTC: "
@@ -270,7 +270,7 @@ describe("a server with TLS", function()
   end)
 
   it("tells so once a day while it runs", function()
-    made:issue("soon", { hosts = "DNS:localhost", to = 20 })
+    made:issue("soon", { hosts = "DNS:localhost", from = -710, to = 20 })
     local suspend = suspended(made.directory)
     local server = started({ ZKLUA, "server", "--memory", "--listen", "127.0.0.1:0,tls:127.0.0.1:0",
       "--cert", made:file("soon.pem"), "--key", made:file("soon.key") }, { env = suspend.env })

@@ -33,7 +33,8 @@ describe("TLS expiry dates", function()
     made:issue("soon", { hosts = "DNS:localhost", from = -300, to = 5 })
     made:issue("weekly", { hosts = "DNS:localhost", from = -1, to = 6 })
     made:issue("hour", { hosts = "DNS:localhost", from = -HOUR / 60, to = HOUR * 59 / 60 })
-    made:issue("month", { hosts = "DNS:localhost", from = -27, to = 3 })
+    made:issue("month", { hosts = "DNS:localhost", from = -28.5, to = 1.5 })
+    made:issue("year", { hosts = "DNS:localhost", from = -346.7, to = 18.3 })
     for name, dates in pairs({ late = { -70, 6 }, early = { -84, 8 }, over = { -31, -1 }, far = { -900, 31 },
       future = { 8, 38 }, daily = { -0.7, 0.3 } }) do
       made:crl(name, "ca", dates[1], dates[2])
@@ -159,7 +160,8 @@ describe("TLS expiry dates", function()
     { "a CRL with more than 30 days left", "client_port", "server", "ca far", "" },
     { "a new certificate for a week", "quorum", "weekly", "ca", "" },
     { "a new certificate for an hour", "quorum", "hour", "ca", "" },
-    { "a certificate for a month with a tenth left", "admin", "month", "ca", "" },
+    { "a certificate for a month with 5% left", "admin", "month", "ca", "" },
+    { "a certificate for a year with 5% left", "client_port", "year", "ca", "" },
   }) do
     it((case[6] and "include " or "leave out ") .. case[1], function()
       serve(case[2], case[3], case[4])
@@ -277,32 +279,26 @@ describe("TLS expiry dates", function()
     server:logs("%(CRL%) of %S+ in %S+ expired on")
   end)
 
-  it("include a certificate for an hour that is not renewed, five minutes ahead", function()
-    local suspend = suspended(made.directory)
-    made:issue("unrenewed", { hosts = "DNS:localhost", from = 0, to = HOUR })
-    serve("quorum", "unrenewed", "ca", { env = suspend.env })
+  it("include a certificate for an hour only once Vault Agent would have renewed it", function()
+    made:issue("due", { hosts = "DNS:localhost", from = -HOUR * 0.93, to = HOUR * 0.07 })
+    made:issue("overdue", { hosts = "DNS:localhost", from = -HOUR * 0.961, to = HOUR * 0.039 })
+    serve("client_port", "due", "ca")
     assert.equal("", near())
-    suspend:set(55 * 60)
+    assert.equal("", (doctor(server.connect_string)))
+    fill("keys", "overdue")
     server:logs("certificate in %S+keys expires on")
-    becomes("quorum_certificate 0")
-  end)
-
-  it("are logged 30 days ahead for the client port's certificate, whatever its lifetime", function()
-    serve("client_port", "weekly", "ca")
-    assert.equal("", near())
-    server:logs("certificate in %S+keys expires on")
+    becomes("client_port_certificate 0")
+    assert.equal("now TLS certificate expires", (doctor(server.connect_string)))
+    assert.equal(1, select(2, server:stop().stderr:gsub("expires on", "")))
   end)
 
   for port in pairs(CONFIG) do
-    it("leave out a CRL in DER format, of which each load warns once: " .. port, function()
-      made:openssl("crl -in over.pem -outform DER -out der.pem")
-      serve(port, "server", "ca der")
-      server:logs("trust: a revocation list %(CRL%) in DER format is ignored")
-      fill("trust", "ca late")
-      becomes(port .. "_crl 6")
+    it("stay those of the old trust store if the new one has a CRL in DER format: " .. port, function()
+      made:openssl("crl -in early.pem -outform DER -out der.pem")
+      serve(port, "server", "ca late")
       fill("trust", "ca der")
-      becomes("")
-      assert.equal(2, select(2, server:stop().stderr:gsub("DER format", "")))
+      server:logs("still using the old ones: %S+trust: a revocation list %(CRL%) is in DER format")
+      assert.equal(port .. "_crl 6", near())
     end)
   end
 

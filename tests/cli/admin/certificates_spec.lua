@@ -30,7 +30,7 @@ describe("certificates of servers #once", function()
 
   setup(function()
     made = issued.new()
-    made:issue("soon", { hosts = "DNS:elsewhere", to = 9 })
+    made:issue("soon", { hosts = "DNS:elsewhere", from = -356, to = 9 })
     made:issue("expired", { hosts = "DNS:localhost", from = -9, to = -2 })
   end)
 
@@ -53,7 +53,7 @@ describe("certificates of servers #once", function()
     return server, config.secureClientPort
   end
 
-  it("are told by doctor a month before they expire, whoever they are for", function()
+  it("are told by doctor shortly before they expire, whoever they are for", function()
     local server = serve("soon")
     assert.same({ "soon " .. server.connect_string .. " TLS certificate expires on" },
       doctor("-q", server.connect_string))

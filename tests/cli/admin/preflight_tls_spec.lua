@@ -131,24 +131,30 @@ describe("preflight with TLS #once", function()
     end)
   end
 
-  it("warns of a member's certificate in the last twelfth of its lifetime, of the client port's for 14 days", function()
+  it("warns of a certificate in the last 4% of its lifetime", function()
     local function outcomes(from, to)
       local keys = join("dated.both", issue("dated", { by = "ca", from = from, to = to,
         extensions = "subjectAltName=IP:127.0.0.1\n" }), "dated.key")
       local found = preflight(client(made:file("ca.pem"), keys) .. quorum(made:file("ca.pem"), keys))
       return { found["warning client-tls"] ~= nil, found["warning quorum-tls"] ~= nil }
     end
-    assert.same({ true, false }, outcomes(-25, 5))
-    assert.same({ true, true }, outcomes(-28, 2))
-    assert.same({ false, true }, outcomes(-345, 20))
+    assert.same({ false, false }, outcomes(-28, 2))
+    assert.same({ true, true }, outcomes(-351, 14))
   end)
 
-  it("warns of a CRL in DER format in a PEM trust store", function()
+  it("reports that members reject a certificate whose CA was revoked", function()
+    issue("stolen", { by = "ca" })
+    local own = issue("of_stolen", { by = "stolen", extensions = "subjectAltName=IP:127.0.0.1\n" })
+    made:revoke("stolen")
+    local found = preflight(quorum(join("trust", "ca.pem", "ca.crl"), join("keys", own, "stolen.pem", "of_stolen.key")))
+    assert.matches("CA certificate was revoked (CN=stolen)", found["unsafe quorum-tls"], 1, true)
+  end)
+
+  it("refuses a CRL in DER format in a PEM trust store", function()
     made:crl("list", "ca", -1, 30)
     made:openssl("crl -in list.pem -outform DER -out list.der")
-    assert.matches("in DER format is ignored", trusting("list.der")["warning client-certificates"])
-    assert.matches("in DER format is ignored",
-      preflight(quorum(join("trust", "ca.pem", "list.der")))["warning quorum-certificates"])
+    assert.matches("is in DER format", trusting("list.der")["refused client-tls"])
+    assert.matches("is in DER format", preflight(quorum(join("trust", "ca.pem", "list.der")))["refused quorum-tls"])
   end)
 
   it("does not report an expired CA beside its renewal, unless the key is new", function()
@@ -177,7 +183,6 @@ describe("preflight with TLS #once", function()
       differs(trusting(issue("odd", { extensions = "keyUsage=keyCertSign,digitalSignature" }))))
     made:issue("gone"):revoke("gone")
     assert.matches("revocation lists", differs(trusting("ca.crl")))
-    assert.matches("without a trust store", differs(preflight(client())))
     made:pkcs12("own", "secret")
     assert.matches("trusts CN=ca,O=Specs.*keytool has not marked it",
       differs(preflight(client(made:file("own.p12")) .. "ssl.trustStore.password=secret")))

@@ -1,6 +1,7 @@
 --- Who may come to a server that other machines reach, and files with secrets.
 local capabilities = require("support.capabilities")
 local certificates = require("support.certificates")
+local core = require("zklua.core")
 local frames = require("support.frames")
 local program = require("support.program")
 local talk = require("support.talk")
@@ -204,26 +205,30 @@ describe("a server that other machines reach", function()
     assert.equal("OK", code_of(address, { { "digest", "app:secret-word" } }))
   end)
 
-  it("takes a certificate for a password only by an authority that is named #extra", function()
+  it("trusts no client certificate without a trust store, even from a CA of the system #extra", function()
     local made = certificates.new()
     finally(function() made:remove() end)
     made:issue("server", { hosts = "DNS:localhost" })
     made:issue("stranger")
     local text = table.concat({ "dataDir=" .. dir .. "/data", "secureClientPort=0", "secureClientPortAddress=127.0.0.1",
       "ssl.keyStore.location=" .. write("server.pem", made:read("server.pem") .. made:read("server.key")),
-      "digestUsersFile=" .. write("users", "digest:app:secret-word\n"), "" }, "\n")
-    local function code(config, auth)
-      server = zkserver.serve({ ZKLUA, "server", write("zoo.cfg", config) },
-        { env = { SSL_CERT_FILE = made:file("ca.pem") } }) -- whom this system trusts
-      local c = assert(zk.connect("tls:localhost:" .. server.port, { auth = auth, timeout = 25,
-        tls = { ca = made:file("ca.pem"), cert = made:file("stranger.pem"), key = made:file("stranger.key") } }))
+      "digestUsersFile=" .. write("users", "digest:app:secret-word\n"), "ssl.clientAuth=want", "" }, "\n")
+    local env = { SSL_CERT_FILE = made:file("ca.pem") } -- stands for the system's CAs
+    local stranger = { cert = made:file("stranger.pem"), key = made:file("stranger.key"), ca = made:file("ca.pem") }
+    local function code(tls, auth)
+      local c = assert(zk.connect("tls:localhost:" .. server.port, { auth = auth, timeout = 25, tls = tls }))
       local _, _, refusal = c:get("/")
       c:close()
-      server:stop("sigkill")
       return refusal or "OK"
     end
-    assert.equal("SESSIONCLOSEDREQUIRESASLAUTH", code(text))
-    assert.equal("OK", code(text, { { "digest", "app:secret-word" } }))
-    assert.equal("OK", code(text .. "ssl.trustStore.location=" .. made:file("ca.pem") .. "\n"))
+    server = zkserver.serve({ ZKLUA, "server", write("zoo.cfg", text) }, { env = env })
+    local link = talk.open(server.port, { tls = assert(core.tls(stranger)) })
+    pcall(function() link:write("srvr") return link:drain() end)
+    link:close()
+    server:logs("untrusted certificate authority")
+    assert.equal("OK", code({ ca = stranger.ca }, { { "digest", "app:secret-word" } }))
+    server:stop("sigkill")
+    server = zkserver.serve({ ZKLUA, "server", write("zoo.cfg", text .. "ssl.trustStore.location=" .. stranger.ca) })
+    assert.equal("OK", code(stranger))
   end)
 end)

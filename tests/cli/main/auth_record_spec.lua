@@ -500,7 +500,8 @@ describe("the record of authentication #once", function()
       assert.matches("no longer requires", starts(("server -Dzookeeper.%s conf/zoo.cfg"):format(off)))
       assert.is_nil(record())
     end
-    write("tls.cfg", ("dataDir=%s/data\n%s"):format(root, tls))
+    stores = stores .. "@.trustStore.location=" .. made:file("ca.pem") .. "\n"
+    write("tls.cfg", ("dataDir=%s/data\n%sssl.trustStore.location=%s\n"):format(root, tls, made:file("ca.pem")))
     starts("server tls.cfg")
     assert.matches("a certificate from every client", refused("server --data data --port " .. port))
     assert(os.remove(root .. "/data/zklua.auth"))

@@ -191,7 +191,8 @@ describe("a saved file #once", function()
     made:openssl(("pkcs12 -export -in zk.pem -inkey zk.key -passout file:%s -out odd.p12"):format(
       write("password", password .. "\n")))
     serve(write("zoo.cfg", "dataDir=data\nadmin.enableServer=false\nsecureClientPort=0\n"
-      .. "secureClientPortAddress=127.0.0.1\nssl.keyStore.passwordPath=password\nssl.keyStore.location="
+      .. "ssl.clientAuth=none\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.passwordPath=password\n"
+      .. "ssl.keyStore.location="
       .. write("odd.p12", made:read("odd.p12"))))
     assert.is_number(server.port)
   end)
@@ -199,7 +200,8 @@ describe("a saved file #once", function()
   it("has an invisible character in a store password named", function()
     write("password", "secret\194\160\n")
     local result = run({ "server", write("zoo.cfg", "dataDir=data\nadmin.enableServer=false\nsecureClientPort=0\n"
-      .. "secureClientPortAddress=127.0.0.1\nssl.keyStore.passwordPath=password\nssl.keyStore.location="
+      .. "ssl.clientAuth=none\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.passwordPath=password\n"
+      .. "ssl.keyStore.location="
       .. write("key.pem", made:read("zk.pem") .. made:read("locked.key"))) })
     assert.matches("wrong password; the password ends with a no-break space (U+00A0)", result.stderr, 1, true)
   end)

@@ -100,7 +100,9 @@ local BAD = {
   { text = GOOD .. "digestUsersFile=/x\nserver.1=a:1:2\nserver.2=b:1:2\ntickTime=x\n",
     message = "note: authentication and TLS protect only the client port: any host that can reach the quorum" },
   { text = GOOD .. "secureClientPort=0\nssl.keyStore.location=/x\ntickTime=x\n",
-    message = "note: without ssl.trustStore.location, client certificates from any CA" },
+    message = "note: without ssl.trustStore.location, every TLS client is rejected" },
+  { text = "dataDir=/x\nsecureClientPort=0\nssl.keyStore.location=/x\n",
+    message = "without ssl.trustStore.location, every TLS client is rejected" },
   { text = GOOD .. "secureClientPort=0\nssl.keyStore.location=/x\nssl.keyStore.passwordPath=/none\n",
     message = "/none: No such file or directory" },
   -- HTTP

@@ -47,18 +47,18 @@ describe("through TLS", function()
     zk.runtime:close(1)
   end)
 
-  it("a client logs once for each load that its CA file has a revocation list in DER format", function()
+  it("a client refuses a CA file with a revocation list in DER format, and keeps one that it has loaded", function()
     made:crl("list", "ca", -1, 30)
     made:openssl("crl -in list.pem -outform DER -out list.der")
-    local lines, text = {}, made:read("ca.pem") .. made:read("list.der")
+    local lines, options = {}, { ca = made:write("mixed.pem", made:read("ca.pem") .. made:read("list.der")) }
     local runtime = runtimes.new({ log = function(_, line) lines[#lines + 1] = line end })
     finally(function() runtime:close(1) end)
-    for load = 1, 2 do
-      local options = { ca = made:write("mixed.pem", text .. ("\n"):rep(load)) }
-      assert(tls.context(runtime, options) and tls.context(runtime, options))
-      assert.equal(load, #lines)
-      assert.matches("mixed.pem: a revocation list (CRL) in DER format is ignored", lines[load], 1, true)
-    end
+    assert.matches("mixed.pem: a revocation list (CRL) is in DER", select(2, tls.context(runtime, options)), 1, true)
+    made:write("mixed.pem", made:read("ca.pem"))
+    local loaded = assert(tls.context(runtime, options))
+    made:write("mixed.pem", made:read("ca.pem") .. made:read("list.der"))
+    assert.equal(loaded, tls.context(runtime, options))
+    assert.matches("is in DER format.*continuing with the previously loaded files", table.concat(lines))
   end)
 
   describe("to Apache's server #slow", function()

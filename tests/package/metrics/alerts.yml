@@ -184,7 +184,7 @@ tests:
   - name: a certificate for an hour that is not renewed, which expires in the 60th minute
     interval: 15s
     input_series:
-      - { series: 'tls_quorum_certificate_expiring{job="zookeeper",instance="zk1"}', values: 0x220 1x30 }
+      - { series: 'tls_quorum_certificate_expiring{job="zookeeper",instance="zk1"}', values: 0x230 1x20 }
     alert_rule_test:
-      - { eval_time: 55m, alertname: ZooKeeperTlsExpiry }
-      - { eval_time: 56m, alertname: ZooKeeperTlsExpiry, exp_alerts: [*quorum] }
+      - { eval_time: 57m, alertname: ZooKeeperTlsExpiry }
+      - { eval_time: 58m, alertname: ZooKeeperTlsExpiry, exp_alerts: [*quorum] }

@@ -35,6 +35,7 @@ end
 ---@param host string
 ---@param port integer
 ---@return number|nil
+---@return boolean|nil is_expiring
 function M.shown(runtime, host, port)
   local deadline, scheduler = runtime:now() + SECONDS, runtime.scheduler
   local context = tls.context(runtime, { verify = false })
@@ -45,9 +46,10 @@ function M.shown(runtime, host, port)
   end
   local connection = context:connection(host)
   local expires = listen(connection, stream, deadline)
+  local is_expiring = connection:about().is_expiring
   connection:close()
   stream:close()
-  return expires
+  return expires, is_expiring
 end
 
 -- Of a zoo.cfg, or of what a server says of it; false: there is none.
@@ -61,6 +63,7 @@ end
 ---@param endpoint string  as connect_string.parse writes them
 ---@param conf table|nil  what it says to `conf`
 ---@return number|false|nil
+---@return boolean|nil is_expiring
 function M.of_server(runtime, endpoint, conf)
   if connect_string.kind(endpoint) ~= "tcp" then
     return false
@@ -97,6 +100,7 @@ end
 --- The same of the server that runs on a directory of this machine.
 ---@param directory zklua.admin.Files
 ---@return number|false|nil
+---@return boolean|nil is_expiring
 function M.of_directory(runtime, directory)
   local host, port = secure_address(directory)
   if port then

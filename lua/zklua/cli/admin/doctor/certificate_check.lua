@@ -2,10 +2,10 @@
 local limits = require "zklua.cli.admin.doctor.limits"
 
 return {
-  name = "certificate", fine = "the TLS certificate is valid for at least 30 days", needs = { "expires" },
+  name = "certificate", fine = "the TLS certificate is not about to expire", needs = { "expires" },
   look = function(subject, tell)
     local left = subject.expires - os.time()
-    if left >= limits.EXPIRES_SOON then
+    if not subject.is_expiring then
       return
     end
     local day = os.date("!%Y-%m-%d %H:%M UTC", subject.expires)

@@ -5,8 +5,8 @@ local MB, DAY = 1000 * 1000, 86400
 return {
   -- Servers ------------------------------------------------------------------
 
-  -- Seconds until a certificate expires: an authority of a company takes days, and who asks for it holidays.
-  EXPIRES_NOW = 2 * DAY, EXPIRES_SOON = 30 * DAY,
+  -- Seconds left at which a near TLS date (zkl_tls_is_near) becomes urgent: a company's CA can take days.
+  EXPIRES_NOW = 2 * DAY,
 
   -- Of a server's limits that end in refusals: time enough to act, and out of reach of an ordinary day.
   PART_USED = 0.8,

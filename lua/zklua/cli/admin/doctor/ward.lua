@@ -45,6 +45,7 @@ local M = {}
 ---@field cons table[]|nil
 ---@field expires number|false|nil  when its certificate does, seconds since 1970; false: it speaks no TLS.
 ---  One that is "down" and has it does run, and the two do not trust each other
+---@field is_expiring boolean|nil  that time is near
 ---@field expiring zklua.admin.TlsDate[]|false  see reports.lua
 
 -- What a word says now; nil where it says nothing.
@@ -153,7 +154,7 @@ function M.visit(runtime, endpoints, meanwhile)
   end
   patients, message, code = each(runtime, counted, function(seen)
     local patient = admit(runtime, seen.record, seen)
-    patient.expires = certificates.of_server(runtime, patient.where, patient.conf)
+    patient.expires, patient.is_expiring = certificates.of_server(runtime, patient.where, patient.conf)
     return patient
   end)
   if not patients then

@@ -93,8 +93,11 @@ end
 local function look_at_files(sh, report, place, is_named, version)
   local directory, message, code = inspect_directory(sh, place, is_named and not report.skipped.start, version)
   if directory then
-    directory.expires = is_named == true and certificates.of_directory(sh.runtime, directory)
-    directory.expiring = is_named == true and certificates.expiring(sh.runtime, directory)
+    directory.expires, directory.expiring = false, false
+    if is_named == true then
+      directory.expires, directory.is_expiring = certificates.of_directory(sh.runtime, directory)
+      directory.expiring = certificates.expiring(sh.runtime, directory)
+    end
     report:look(directory_checks, directory)
   end
   return directory and true, message, code

@@ -6,7 +6,6 @@ local when = require "zklua.cli.display.when"
 local M = {}
 
 local OTHER_LAUNCHERS = { JAVA_OPTS = true, KAFKA_OPTS = true }
-local EXPIRY_NOTICE = 14 * 86400 -- seconds, for the client port's certificate, whatever its lifetime
 
 ---@class zklua.preflight.Setting
 ---@field name string        "": a finding about the whole configuration
@@ -86,10 +85,6 @@ end
 ---@param credential zklua.preflight.Credential
 local function check_credential(report, credential)
   local check, expires = credential.check, credential.expires
-  local is_expiring = credential.is_expiring
-  if check == "client-tls" then
-    is_expiring = expires ~= nil and expires < os.time() + EXPIRY_NOTICE
-  end
   if credential.problem then
     report:add("refused", check, credential.problem)
   elseif credential.handshake then
@@ -98,7 +93,7 @@ local function check_credential(report, credential)
       credential.is_wrong_host and "issue the certificate for the host of this member's server.N entry or for an "
         .. "address of that host, or write a name from the certificate in that entry"
         or "each certificate must be valid for clients and servers, and be trusted by the other members")
-  elseif expires and is_expiring then
+  elseif expires and credential.is_expiring then
     report:add("warning", check, ("the certificate in %s is valid until %s"):format(credential.file,
       when.exact(expires * 1000)), "renew it")
   else
