@@ -90,7 +90,7 @@ static void add_finding(const struct review *review, const char *outcome, const 
                         const char *advice)
 {
     const struct zkl_certificate_finding finding = { review->check, outcome, what, advice };
-    review->report->finding(review->report->user, &finding);
+    if (review->report->finding != NULL) review->report->finding(review->report->user, &finding);
 }
 
 static void on_difference(void *review, const struct zkl_tls_finding *finding)

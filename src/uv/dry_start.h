@@ -26,7 +26,7 @@ struct zkl_certificate_finding {
 
 struct zkl_dry_start_report {
     void (*credential)(void *user, const struct zkl_credential *credential);
-    void (*finding)(void *user, const struct zkl_certificate_finding *finding);
+    void (*finding)(void *user, const struct zkl_certificate_finding *finding); /* or NULL */
     void *user;
 };
 

@@ -221,13 +221,13 @@ describe("the container #once", function()
       for path, env in pairs({ ["/conf/zoo.cfg"] = { ZOO_MY_ID = "1" }, ["/etc/zookeeper/zoo.cfg"] = {} }) do
         local mounts = { ["/data"] = data, ["/conf"] = volume() }
         host:run({ mounts = { ["/data"] = data, [path] = cfg } }):stop()
-        assert_has(refusal({ mounts = mounts, env = env }), "enforce.auth.enabled=false in ZOO_CFG_EXTRA")
+        assert_has(refusal({ mounts = mounts, env = env }), "enforce.auth.enabled=false", "ZOO_CFG_EXTRA")
         assert_has(host:run({ mounts = mounts, env = { ZOO_CFG_EXTRA = "enforce.auth.enabled=false" } }):stop(),
           "no longer requires authentication")
       end
     end)
 
-    it("lets an edit of a ConfigMap end the demand, but not the loss of its mount", function()
+    it("lets a ConfigMap turn the demand off, but not lose its line or its mount", function()
       local data = volume()
       local function with_config_map(version, lines)
         local conf = volume()
@@ -237,7 +237,9 @@ describe("the container #once", function()
       end
       host:run(with_config_map("..v1", "enforce.auth.enabled=true\nenforce.auth.schemes=digest")):stop()
       assert_has(refusal({ mounts = { ["/data"] = data }, env = { ZOO_MY_ID = "1" } }), "was served with")
-      assert_has(host:run(with_config_map("..v2", "")):stop(), "no longer requires authentication")
+      assert_has(refusal(with_config_map("..v2", "")), "was served with")
+      assert_has(host:run(with_config_map("..v3", "enforce.auth.enabled=false")):stop(),
+        "no longer requires authentication")
     end)
 
     it("refuses authentication in ZOO_CFG_EXTRA that would not be applied", function()

@@ -67,6 +67,12 @@ describe("as a service #once,", function()
     return "exec zklua server /zoo.cfg"
   end
 
+  -- A server with data in a private /tmp, as earlier releases ran it: it starts if it passes for a temporary one.
+  local function in_private_tmp(mounts, settings)
+    with_cfg(settings)
+    return mounts .. "cp /zoo.cfg /tmp; SYSTEMD_EXEC_PID=1 exec zklua server /tmp/zoo.cfg"
+  end
+
   before_each(function()
     root, server = roots.new(), nil
     assert.equal(0, program.run({ "sh", "-euc", [[
@@ -101,29 +107,47 @@ describe("as a service #once,", function()
       assert.not_matches("credential 'password'", server.stderr)
     end)
 
+    local CHILD = "\nzklua server --listen 127.0.0.1:0 "
+
     for _, case in ipairs({
-      { "warns of --open beside the credential", CREDENTIAL .. "password" .. START .. "--memory --open", "'password'" },
+      { "refuses --open beside the credential", CREDENTIAL .. "password" .. START .. "--memory --open", "'password'" },
+      { "refuses it under a wrapper too",
+        CREDENTIAL .. "password; export SYSTEMD_EXEC_PID=1" .. START .. "--data /data --open", "'password'" },
       { "accepts --open beside another credential", CREDENTIAL .. "zk1.key" .. START .. "--memory --open" },
-      { "warns of a private /tmp", PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/zk",
-        "/tmp/zk" },
-      { "warns of a private /tmp in memory", DISCONNECTED_TMP .. START .. "--data /tmp/zk", "/tmp/zk" },
+      { "refuses a private /tmp", PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/a/zk",
+        "/tmp/a/zk" },
+      { "refuses a private /tmp in memory", DISCONNECTED_TMP .. START .. "--data /tmp/zk", "/tmp/zk" },
       { "accepts a shared /tmp in memory", "mount -t tmpfs none /tmp" .. START .. "--data /tmp/zk" },
-      { "warns of a link into it", PRIVATE_TMP .. "ln -s tmp /link" .. START .. "--data /link/zk", "/link/zk" },
-      { "warns of a dataLogDir in a private /var/tmp, also under a wrapper",
+      { "refuses a link into it", PRIVATE_TMP .. "ln -s tmp /link" .. START .. "--data /link/zk", "/link/zk" },
+      { "refuses a relative path in it", PRIVATE_TMP .. "cd /tmp" .. START .. "--data zk", "zk" },
+      { "accepts --memory in it", PRIVATE_TMP .. "cd /tmp" .. START .. "--memory" },
+      { "refuses a dataLogDir in a private /var/tmp, also under a wrapper",
         PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=1\n", "/var/tmp/log", cfg = "dataDir=/data dataLogDir=/var/tmp/log" },
       { "accepts data outside a private /tmp", PRIVATE_TMP .. START .. "--data /tmpdata" },
       { "accepts a directory that is bound into it",
         PRIVATE_TMP .. "mkdir /tmp/zk; mount --bind /var/lib /tmp/zk" .. START .. "--data /tmp/zk" },
       { "accepts the shared /tmp", "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/zk" },
       { "accepts being another service's temporary server",
-        PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=1" .. START .. "--data /tmp/zk" },
+        PRIVATE_TMP .. CREDENTIAL .. "password; export SYSTEMD_EXEC_PID=1" .. START .. "--data /tmp/zk --open" },
     }) do
       it(case[1], function()
-        serve(case[2] .. (case.cfg and with_cfg(case.cfg) or ""))
-        assert.equal(case[3], server.stderr:match("(%S+) is in the service's private")
-          or server.stderr:match("loads the credential (%S+),"))
+        local script = case[2] .. (case.cfg and with_cfg(case.cfg) or "")
+        if not case[3] then
+          return serve(script)
+        end
+        local result = start(script):finish()
+        assert.equal(2, result.code)
+        assert.equal(case[3], result.stderr:match("(%S+) is in the service's private")
+          or result.stderr:match("loads the credential (%S+),"))
       end)
     end
+
+    it("is another service's temporary server also without systemd's variable, and as local:", function()
+      sh(PRIVATE_TMP .. CHILD .. [[--data /tmp/zk 2>/log &
+        until grep -qs 'serving at' /log; do kill -0 $!; sleep 0.05; done
+        kill $!
+        zklua -s local:/tmp/local create /a]])
+    end)
 
     for _, settings in ipairs({ "dataDir=/tmp/zk", "dataDir=/data dataLogDir=/tmp/zk" }) do
       it("names ReadWritePaths for a new or used read-only directory: " .. settings, function()
@@ -139,12 +163,12 @@ describe("as a service #once,", function()
 
   it("the guide's rescue neither overwrites its copy nor kills a server whose data it does not copy", function()
     local rescue = files.read("docs/operating/upgrading.md"):match("### Move data out.-```sh systemd(.-)```")
-    sh(serve(PRIVATE_TMP .. with_cfg("dataDir=/var/tmp/zk")) .. " create /a kept")
+    sh(serve(in_private_tmp(PRIVATE_TMP, "dataDir=/var/tmp/zk")) .. " create /a kept")
     assert.equal(1, start(rescue):finish().code)
     rescue = rescue:gsub("/tmp", "/var/tmp")
     sh(rescue)
     server:finish()
-    serve(PRIVATE_TMP .. with_cfg("dataDir=/var/tmp/zk"))
+    serve(in_private_tmp(PRIVATE_TMP, "dataDir=/var/tmp/zk"))
     assert.equal(1, start(rescue):finish().code)
     server:kill("sigkill")
     server:finish()
@@ -161,8 +185,59 @@ describe("as a service #once,", function()
     end)
 
     it("does not restart a server in a private /tmp in memory", function()
-      serve(DISCONNECTED_TMP .. with_cfg("dataDir=/tmp/zk"))
+      serve(in_private_tmp(DISCONNECTED_TMP, "dataDir=/tmp/zk"))
       assert.matches("was not restarted", sh("postinst configure 1.0.0"), 1, true)
+    end)
+
+    local function assert_left_running(reason)
+      local printed = sh("postinst configure 1.0.0; ls /etc/needrestart/conf.d")
+      assert.not_matches("called: %S*restart", printed)
+      assert.matches("zklua.*%.conf.*was not restarted.*" .. reason .. ".*systemctl restart zklua%-server", printed)
+    end
+
+    for _, case in ipairs({
+      { "a misspelt key", "echo admin.needClientAuht=true >>/zoo.cfg", "needClientAuht" },
+      { "a lost demand for authentication", "sed -i /digestUsersFile/d /zoo.cfg", "was served with" },
+      { "an unread flag", "echo JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth=true >/java.env", "java.env" },
+      { "a damaged key store", "echo secureClientPort=0 ssl.clientAuth=none ssl.keyStore.location=/pid | xargs -n1 "
+        .. ">>/zoo.cfg", "client%-tls" },
+      { "a unit that has changed", "mkdir -p /etc/systemd/system; touch -d tomorrow /etc/systemd/system/"
+        .. "zklua-server.service", "Changed since.*/etc/systemd" },
+    }) do
+      it("does not restart a server into " .. case[1], function()
+        local client = serve("(umask 077; echo digest:app:pw >/users)\n"
+          .. with_cfg("dataDir=/data digestUsersFile=/users"))
+        sh(case[2])
+        assert_left_running(case[3])
+        sh(client .. " --auth @/users create /a")
+      end)
+    end
+
+    it("checks with the server's environment, mounts, directory and user, and changes no file", function()
+      serve([[
+        chmod 755 /; mount -t tmpfs none /run; cd /run; mkdir credentials; export CREDENTIALS_DIRECTORY=credentials
+        exec setpriv --reuid 1 --regid 1 --groups 7 zklua server --port 0 --data data --open]])
+      local run = "/proc/$(cat /pid)/root/run"
+      local list = "ls -lRA --full-time " .. run
+      local before = sh(list)
+      assert.equal("", sh("zklua server --check-restart $(cat /pid)"))
+      assert.equal(before, sh(list))
+      sh("cd " .. run .. "/credentials; touch password; chmod 700 .")
+      assert.matches("called: try-restart", sh("postinst configure 1.0.0"), 1, true)
+      sh("cd " .. run .. "/credentials; chgrp 7 .; chmod 750 .")
+      assert_left_running("credential 'password'")
+    end)
+
+    it("checks a password that the server has hidden in its arguments", function()
+      serve("export FLAG=-Dzookeeper.DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n"
+        .. with_cfg("dataDir=/data"):gsub("server", "server $FLAG"))
+      assert.equal("", sh("grep -q =xxxx /proc/$(cat /pid)/cmdline; zklua server --check-restart $(cat /pid)"))
+    end)
+
+    it("does not restart a server that it cannot check", function()
+      server = start("echo $$ >/pid; echo started; exec sleep 600")
+      server:says("started")
+      assert_left_running("its command is not `zklua server`")
     end)
 
     it("restarts a server in the shared /tmp", function()
@@ -173,7 +248,7 @@ describe("as a service #once,", function()
     for _, settings in ipairs({ "dataDir=/tmp/zookeeper", "dataDir=/data dataLogDir=/var/tmp/log",
       "dataDir=/tmp/zk dataLogDir=/var/tmp/zk" }) do
       it("does not restart a server in a private /tmp, and prints steps that keep its nodes: " .. settings, function()
-        sh(serve(PRIVATE_TMP .. with_cfg(settings)) .. " create /a kept")
+        sh(serve(in_private_tmp(PRIVATE_TMP, settings)) .. " create /a kept")
         local printed = sh("postinst configure 1.0.0")
         assert.not_matches("called: %S*restart", printed)
         local needrestart = [[perl -e 'do $_ for </etc/needrestart/conf.d/*.conf>;

@@ -103,7 +103,7 @@ M.READ = {
     { "ZOO_DATA_LOG_DIR", "sets `dataLogDir`", default = "`/datalog`" },
     { "ZOO_CONF_DIR", "directory of `zoo.cfg`", default = "`/conf`" },
     { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`, separated by spaces; they override the other "
-      .. "variables, and one that requires authentication is recorded like one in JVM flags" },
+      .. "variables" },
   } },
   { title = "Standard variables", rows = {
     { "HOME", "home directory, the base of the next two defaults" },
@@ -125,9 +125,9 @@ M.READ = {
     { "WAYLAND_DISPLAY", "same effect as `DISPLAY`" },
     { "SSH_CONNECTION", "if set, `zklua page` prints how to forward its port over SSH" },
     { "NOTIFY_SOCKET", "set by systemd: the socket to which `zklua server` reports readiness" },
-    { "CREDENTIALS_DIRECTORY", "set by systemd: if it has the file `password`, `zklua server --open` logs a warning" },
-    { "SYSTEMD_EXEC_PID", "set by systemd: if it names another process, `zklua server` warns of a private `/tmp` "
-      .. "only with a zoo.cfg outside it" },
+    { "CREDENTIALS_DIRECTORY", "set by systemd: if it has the file `password`, `zklua server` refuses `--open`" },
+    { "SYSTEMD_EXEC_PID", "set by systemd: if it names another process, `zklua server` accepts data in a private "
+      .. "`/tmp`, unless its zoo.cfg is outside it. If unset, the same holds if the parent process shares that `/tmp`" },
   } },
 }
 

@@ -17,7 +17,6 @@
 #include "main/container/variables.h"
 #include "main/container/volumes.h"
 #include "main/container/warnings.h"
-#include "main/server/auth_demands.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "wire/properties.h"
@@ -116,7 +115,6 @@ static void read_cfg(const char *name, struct directories *directories)
     snprintf(reason, sizeof reason, "%s exists; edit that file%s", name,
              is_ours ? ", or delete it to have it written again" : "");
     zkl_setup_warn_overridden(text, reason);
-    if (is_ours) zkl_auth_demands_use_image_cfg(true);
     take_directories(text, directories);
 }
 
@@ -147,8 +145,6 @@ bool zkl_setup_prepare(const struct zkl_setup *setup)
                             "from the variables",
                             setup->cfg);
     }
-    if (setup->kind == ZKL_SETUP_BUILT_IN || setup->kind == ZKL_SETUP_GENERATED)
-        zkl_auth_demands_use_image_cfg(false);
     if (setup->kind != ZKL_SETUP_GENERATED) {
         read_cfg(setup->cfg, &directories);
     } else if (!write_cfg(setup->cfg, &directories)) {

@@ -1,17 +1,12 @@
 /* See auth_demands.h. */
-#define _DEFAULT_SOURCE /* realpath */
+#define _POSIX_C_SOURCE 200809L /* what uv.h needs */
 
 #include "main/server/auth_demands.h"
 
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "main/server/cfg_identity.h"
 #include "main/server/errors.h"
 
 /* --- the demands -------------------------------------------------------------------------- */
@@ -188,51 +183,12 @@ static bool is_wider(const char *schemes, const char *before)
     return false;
 }
 
-static enum { OWN_CFG, IMAGE_CFG, KEPT_IMAGE_CFG } cfg_provider;
-
-void zkl_auth_demands_use_image_cfg(bool is_kept)
-{
-    cfg_provider = is_kept ? KEPT_IMAGE_CFG : IMAGE_CFG;
-}
-
-/* Links are resolved, because one that points to another file need not be an edit. */
-static void name_source(const struct zkl_plan *plan, char source[ZKL_ZOO_CFG_PATH_MAX])
-{
-    char path[PATH_MAX];
-    struct stat about;
-    if (plan->cfg_name == NULL) {
-        strcpy(source, ZKL_AUTH_FROM_OPTIONS);
-    } else if (cfg_provider != OWN_CFG) {
-        strcpy(source, ZKL_AUTH_FROM_FLAGS);
-    } else if (realpath(plan->cfg_name, path) == NULL || stat(path, &about) != 0 ||
-               !S_ISREG(about.st_mode) || strchr(path, '\n') != NULL ||
-               snprintf(source, ZKL_ZOO_CFG_PATH_MAX, "%s", path) >= ZKL_ZOO_CFG_PATH_MAX) {
-        strcpy(source, ZKL_AUTH_FROM_PIPE);
-    }
-}
-
 static void make_entry(const struct zkl_plan *plan, const struct demand *demand,
                        struct zkl_auth_entry *entry)
 {
     snprintf(entry->key, sizeof entry->key, "%s", demand->key);
     strcpy(entry->detail, is_turned_off(plan, demand) ? ZKL_AUTH_DESPITE_OFF : "-");
     if (demand->state == listed_schemes) describe_schemes(plan->cfg.logins.schemes, entry->detail);
-    name_source(plan, entry->source);
-    /* The entry point of another image may have written that variable into zoo.cfg. */
-    const char *extra = plan->cfg_name != NULL ? getenv("ZOO_CFG_EXTRA") : NULL;
-    if (zkl_zoo_cfg_source(&plan->cfg, demand->key) == ZKL_KEY_IN_JVM ||
-        (extra != NULL && strstr(extra, demand->key) != NULL))
-        strcpy(entry->source, ZKL_AUTH_FROM_FLAGS);
-}
-
-static bool is_from(const struct zkl_auth_entry *entry, const char *source)
-{
-    return strcmp(entry->source, source) == 0;
-}
-
-static bool can_lapse(const struct zkl_auth_entry *entry)
-{
-    return entry->source[0] == '/' || is_from(entry, ZKL_AUTH_FROM_OPTIONS);
 }
 
 static bool was_required_despite_off(const struct zkl_auth_entry *entry)
@@ -266,100 +222,56 @@ static bool has_record(const struct zkl_plan *plan)
 
 /* --- a recorded demand and this start ----------------------------------------------------- */
 
-enum fate { MET, KEPT, TURNED_OFF, LAPSED, MISSING };
+enum fate { MET, KEPT, TURNED_OFF, MISSING };
 
 static enum fate judge(const struct zkl_plan *plan, const struct demand *demand,
                        const struct zkl_auth_entry *entry)
 {
-    char source[ZKL_ZOO_CFG_PATH_MAX];
-    bool has_options = plan->cfg_name == NULL;
     enum state state = demand->state(plan);
-    if (state == REQUIRED || state == COVERED) /* options do not take over from another source */
-        return has_options && !is_from(entry, ZKL_AUTH_FROM_OPTIONS) ? KEPT : MET;
+    if (state == REQUIRED || state == COVERED) return MET;
     if (is_turned_off(plan, demand) && !was_required_despite_off(entry)) return TURNED_OFF;
     if (state == UNUSED) return KEPT;
     /* Options cannot express most demands, so any authentication is accepted for one start. */
-    if (has_options && zkl_auth_is_required(plan) && demand->state != admin_certificates)
-        return KEPT;
-    if (plan->is_open) return TURNED_OFF;
-    name_source(plan, source);
-    if (!can_lapse(entry)) return MISSING;
-    if (is_from(entry, source)) return LAPSED;
-    return zkl_cfg_is_new_version(plan->cfg_name, source, entry->source) ? LAPSED : MISSING;
+    bool has_other = plan->cfg_name == NULL && zkl_auth_is_required(plan);
+    return has_other && demand->state != admin_certificates ? KEPT : MISSING;
 }
 
 /* The port may come from a server.N line, without the key. */
 static const char *setting_of(const struct demand *demand)
 {
+    if (demand->state == passwords) return "digestUsersFile or --password-file";
     return demand->state == certificates ? "TLS on every client port" : demand->key;
 }
 
-/* Options would serve a member's data standalone, and cannot name a dataLogDir. */
-static bool needs_cfg(const char *directory)
-{
-    static const char *const signs[] = { "myid", "version-2/currentEpoch", "version-2/zklua.logs" };
-    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
-        char name[ZKL_ZOO_CFG_PATH_MAX + 32];
-        snprintf(name, sizeof name, "%s/%s", directory, signs[i]);
-        if (access(name, F_OK) == 0) return true;
-    }
-    return false;
-}
-
-static void describe_drop(const struct zkl_plan *plan, const struct demand *demand,
-                          const struct zkl_auth_entry *entry, char *text, size_t size)
-{
-    const char *directory = plan->cfg.data_directory;
-    bool has_options = plan->cfg_name == NULL, is_kept = cfg_provider == KEPT_IMAGE_CFG;
-    if (has_options && !needs_cfg(directory)) {
-        snprintf(text, size, "start once with `zklua server --data DIR --open`");
-    } else if (was_required_despite_off(entry)) {
-        snprintf(text, size, "remove %s/" ZKL_AUTH_RECORD_NAME "; %s=%s was set before too",
-                 directory, demand->off_key, demand->off_value);
-    } else {
-        snprintf(text, size, "start once with %s=%s in %s%s%s", demand->off_key, demand->off_value,
-                 has_options               ? "its zoo.cfg"
-                 : cfg_provider == OWN_CFG ? "zoo.cfg"
-                                           : "ZOO_CFG_EXTRA",
-                 is_kept ? ", after deleting " : "", is_kept ? plan->cfg_name : "");
-    }
-}
-
-static void refuse(const struct zkl_plan *plan, const struct demand *demand,
+static bool refuse(const struct zkl_plan *plan, const struct demand *demand,
                    const struct zkl_auth_entry *entry)
 {
-    char drop[ZKL_ZOO_CFG_PATH_MAX + 256];
-    const char *source = entry->source;
-    if (is_from(entry, ZKL_AUTH_FROM_FLAGS)) source = "JVM flags or the environment";
-    if (is_from(entry, ZKL_AUTH_FROM_PIPE)) source = "a piped zoo.cfg";
-    if (is_from(entry, ZKL_AUTH_FROM_OPTIONS)) source = "command-line options";
-    describe_drop(plan, demand, entry, drop, sizeof drop);
-    zkl_complain("%s was served with %s from %s, but this start does not require %s: start the "
-                 "server as before, or put those settings in %s. To drop the requirement on "
-                 "purpose, %s",
-                 plan->cfg.data_directory, setting_of(demand), source, demand->what,
-                 cfg_provider == IMAGE_CFG ? "ZOO_CFG_EXTRA" : "zoo.cfg", drop);
+    char by_key[256] = "";
+    const char *directory = plan->cfg.data_directory;
+    if (plan->cfg_name != NULL && !was_required_despite_off(entry)) {
+        snprintf(by_key, sizeof by_key,
+                 ", or start once with %s=%s in zoo.cfg or a container's ZOO_CFG_EXTRA",
+                 demand->off_key, demand->off_value);
+    }
+    return zkl_complain("%s was served with %s, but this start does not require %s: restore the "
+                        "setting, JVM flag or option that did. To drop the requirement on purpose, "
+                        "remove %s/" ZKL_AUTH_RECORD_NAME "%s",
+                        directory, setting_of(demand), demand->what, directory, by_key);
 }
 
-enum zkl_auth_verdict zkl_auth_demands_check(const struct zkl_plan *plan)
+bool zkl_auth_demands_check(const struct zkl_plan *plan)
 {
     struct zkl_auth_record record;
-    enum zkl_auth_verdict verdict = ZKL_AUTH_MET;
-    if (!has_record(plan)) return verdict;
+    bool is_met = true;
+    if (!has_record(plan)) return true;
     const char *why = read_record(plan, &record);
-    if (why != NULL) {
-        zkl_complain(ZKL_AUTH_RECORD_UNUSABLE, plan->cfg.data_directory, why);
-        return ZKL_AUTH_REFUSED;
-    }
+    if (why != NULL) return zkl_complain(ZKL_AUTH_RECORD_UNUSABLE, plan->cfg.data_directory, why);
     for (const struct demand *demand = demands; demand < demands + DEMAND_COUNT; demand++) {
         const struct zkl_auth_entry *entry = find_entry(&record, demand->key);
-        enum fate fate = entry != NULL ? judge(plan, demand, entry) : MET;
-        if (fate == LAPSED && verdict == ZKL_AUTH_MET) verdict = ZKL_AUTH_LAPSED;
-        if (fate != MISSING) continue;
-        refuse(plan, demand, entry);
-        verdict = ZKL_AUTH_REFUSED;
+        if (entry != NULL && judge(plan, demand, entry) == MISSING)
+            is_met = refuse(plan, demand, entry);
     }
-    return verdict;
+    return is_met;
 }
 
 /* --- changing the record ------------------------------------------------------------------ */
@@ -377,7 +289,7 @@ __attribute__((format(printf, 2, 3))) static void warn(char *warnings, const cha
 static bool is_same(const struct zkl_auth_entry *a, const struct zkl_auth_entry *b)
 {
     if (a == NULL || b == NULL) return a == b;
-    return strcmp(a->detail, b->detail) == 0 && strcmp(a->source, b->source) == 0;
+    return strcmp(a->detail, b->detail) == 0;
 }
 
 /* Returns the entry that a successful start leaves: `old`, `own` or NULL. */
@@ -387,14 +299,7 @@ static const struct zkl_auth_entry *settle(const struct zkl_plan *plan, const st
 {
     enum fate fate = old != NULL ? judge(plan, demand, old) : MET;
     if (fate == KEPT || fate == MISSING) return old;
-    if (fate == LAPSED) {
-        warn(warnings,
-             "this server no longer requires %s: an earlier start had %s, and this one "
-             "does not",
-             demand->what, old->source[0] == '/' ? setting_of(demand) : "a setting for it");
-    } else if (fate == TURNED_OFF && plan->is_open) {
-        warn(warnings, "this server no longer requires %s: dropped by --open", demand->what);
-    } else if (fate == TURNED_OFF) {
+    if (fate == TURNED_OFF) {
         warn(warnings, "this server no longer requires %s: dropped by the setting %s", demand->what,
              demand->off_key);
     } else if (old != NULL && own != NULL && is_wider(own->detail, old->detail)) {
@@ -424,7 +329,7 @@ static void update(const struct zkl_plan *plan, bool has_started, char *warnings
         }
         if (has_started) {
             next = settle(plan, demand, old, own, warnings);
-        } else if (old == NULL || (own != NULL && !can_lapse(own) && can_lapse(old))) {
+        } else if (old == NULL) {
             next = own;
         }
         has_changed = has_changed || !is_same(old, next);

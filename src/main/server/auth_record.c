@@ -61,7 +61,7 @@ static bool take_field(const char **at, char end, char *field, size_t capacity)
 
 static const char *parse(char *text, size_t size, struct zkl_auth_record *record)
 {
-    char trailer[TRAILER_SIZE + 1];
+    char trailer[TRAILER_SIZE + 1], source[ZKL_ZOO_CFG_PATH_MAX];
     if (size < strlen(HEADER) + TRAILER_SIZE) return corrupt;
     size -= TRAILER_SIZE;
     snprintf(trailer, sizeof trailer, TRAILER, libdeflate_crc32(0, text, size));
@@ -74,7 +74,7 @@ static const char *parse(char *text, size_t size, struct zkl_auth_record *record
         struct zkl_auth_entry *entry = &record->entries[record->count];
         if (!take_field(&at, ' ', entry->key, sizeof entry->key) ||
             !take_field(&at, ' ', entry->detail, sizeof entry->detail) ||
-            !take_field(&at, '\n', entry->source, sizeof entry->source)) {
+            !take_field(&at, '\n', source, sizeof source)) {
             return corrupt;
         }
     }
@@ -97,20 +97,18 @@ int zkl_auth_record_write(const char *directory, const struct zkl_auth_record *r
     char name[NAME_SIZE];
     name_file(directory, name);
     if (record->count == 0) return zkl_cfg_file_remove(name);
-    size_t capacity = sizeof HEADER + sizeof record->entries + TRAILER_SIZE;
-    char *text = malloc(capacity);
-    if (text == NULL) return -ENOMEM;
+    char text[sizeof HEADER + sizeof record->entries + ZKL_AUTH_ENTRIES_MAX * sizeof "flags" +
+              TRAILER_SIZE];
+    const size_t capacity = sizeof text;
     size_t size = (size_t)snprintf(text, capacity, HEADER);
     for (size_t i = 0; i < record->count; i++) {
         const struct zkl_auth_entry *entry = &record->entries[i];
-        size += (size_t)snprintf(text + size, capacity - size, "%s %s %s\n", entry->key,
-                                 entry->detail, entry->source);
+        size += (size_t)snprintf(text + size, capacity - size, "%s %s flags\n", entry->key,
+                                 entry->detail);
     }
     size += (size_t)snprintf(text + size, capacity - size, TRAILER,
                              libdeflate_crc32(0, text, size));
-    int status = zkl_cfg_file_write(name, MODE, (struct zkl_slice) { (const uint8_t *)text, size });
-    free(text);
-    return status;
+    return zkl_cfg_file_write(name, MODE, (struct zkl_slice) { (const uint8_t *)text, size });
 }
 
 bool zkl_auth_record_copy(const char *from_directory, const char *to_directory)

@@ -6,16 +6,14 @@
  *     crc32 HHHHHHHH         of all bytes before this line
  *
  * KEY is a key of zoo.cfg. DETAIL is a list of schemes with commas, ZKL_AUTH_DESPITE_OFF, or "-". SOURCE
- * is one of the words below, or the resolved path of a zoo.cfg. The file holds no secret. */
+ * is ignored. It is written as "flags", with which releases up to 1.2 never drop a requirement by
+ * themselves. The file holds no secret. */
 #ifndef ZKLUA_MAIN_SERVER_AUTH_RECORD_H
 #define ZKLUA_MAIN_SERVER_AUTH_RECORD_H
 
 #include "main/config/zoo_cfg.h"
 
-#define ZKL_AUTH_FROM_FLAGS "flags"     /* JVM flags, or an environment variable */
-#define ZKL_AUTH_FROM_PIPE "pipe"       /* a zoo.cfg without a path */
-#define ZKL_AUTH_FROM_OPTIONS "options" /* options of `zklua server` */
-#define ZKL_AUTH_DESPITE_OFF "off"      /* the setting that drops the demand was there too */
+#define ZKL_AUTH_DESPITE_OFF "off" /* the setting that drops the demand was there too */
 
 /* The format of the error for a record that cannot be used, with the directory and the reason. */
 #define ZKL_AUTH_RECORD_UNUSABLE                                                                   \
@@ -27,7 +25,6 @@ enum { ZKL_AUTH_ENTRIES_MAX = 16, ZKL_AUTH_WORD_SIZE = 64 };
 
 struct zkl_auth_entry {
     char key[ZKL_AUTH_WORD_SIZE], detail[ZKL_AUTH_WORD_SIZE];
-    char source[ZKL_ZOO_CFG_PATH_MAX]; /* has no line feed */
 };
 
 struct zkl_auth_record {

@@ -20,9 +20,9 @@
 #include "main/server/auth_demands.h"
 #include "main/server/errors.h"
 #include "main/server/recovery_role.h"
-#include "main/server/unit_warnings.h"
 #include "tls/digest.h"
 #include "uv/common/log.h"
+#include "uv/dry_start.h"
 
 /* Of committed transactions, in memory: who lacks no more than these is not sent the whole tree. */
 #define HISTORY_SIZE ((size_t)64 * 1024 * 1024)
@@ -267,7 +267,6 @@ static void on_ready(void *user)
     zkl_auth_demands_settle(start->plan, warnings);
     if (local->on_ready != NULL) local->on_ready(local->user);
     if (warnings[0] != '\0') zkl_log_report(ZKL_LOG_WARNING, "", warnings);
-    zkl_unit_warnings_log(start->plan);
 }
 
 static int serve(const struct zkl_serve_options *planned, void *start)
@@ -285,8 +284,26 @@ static int serve(const struct zkl_serve_options *planned, void *start)
 /* Every start passes here. Most were checked before, but `restart` has stopped a server since. */
 int zkl_plan_serve(const struct zkl_plan *plan)
 {
-    if (zkl_auth_demands_check(plan) == ZKL_AUTH_REFUSED) return ZKL_EXIT_USAGE;
+    if (!zkl_auth_demands_check(plan)) return ZKL_EXIT_USAGE;
     return zkl_plan_run(plan, serve, &(struct start) { plan });
+}
+
+static void on_credential(void *status, const struct zkl_credential *credential)
+{
+    if (credential->problem != NULL)
+        *(int *)status = zkl_fail("%s: %s", credential->use, credential->problem);
+}
+
+static int start_dry(const struct zkl_serve_options *options, void *)
+{
+    int status = ZKL_EXIT_OK;
+    zkl_dry_start(options, &(struct zkl_dry_start_report) { on_credential, NULL, &status });
+    return status;
+}
+
+int zkl_plan_check(const struct zkl_plan *plan)
+{
+    return zkl_plan_run(plan, start_dry, NULL);
 }
 
 void zkl_plan_http(struct zkl_plan *plan, const char *host, int port, unsigned topics)

@@ -44,4 +44,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user);
 /* Until a signal, or the disk, ends it. An exit status. */
 int zkl_plan_serve(const struct zkl_plan *plan);
 
+/* Opens the TLS and JAAS files as zkl_plan_serve would, but no port and no data. An exit status. */
+int zkl_plan_check(const struct zkl_plan *plan);
+
 #endif

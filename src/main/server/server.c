@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "host/invisible.h"
+#include "host/pipe_wait.h"
 #include "main/config/cfg_secrets.h"
 #include "main/server/admission.h"
 #include "main/server/directory.h"
@@ -18,6 +19,7 @@
 #include "main/server/plan_cfg.h"
 #include "main/server/plan_jvm.h"
 #include "main/server/playground.h"
+#include "main/server/running_server.h"
 #include "main/server/script_commands.h"
 #include "main/server/start_check.h"
 #include "main/server/to_ensemble.h"
@@ -31,6 +33,7 @@ static const char usage[] =
     "       zklua server [-DNAME=VALUE...] ZOO.CFG\n"
     "       zklua server --local [DIR] [--history TIME] [--history-size SIZE]\n"
     "       zklua server --check DIR|ZOO.CFG\n"
+    "       zklua server --check-restart PID\n"
     "       zklua server --salvage DIR|ZOO.CFG OUT\n"
     "       zklua server --to-ensemble HOST,HOST,HOST DIR|ZOO.CFG OUT\n"
     "       zklua server --ensemble N DIR [--port PORT] [--step] [--explain]\n"
@@ -55,7 +58,7 @@ static const char usage[] =
     "                        digest:USER:PASSWORD per line; `zklua --auth @FILE` authenticates\n"
     "                        as the first user. A certificate from --ca replaces the password\n"
     "  --open                allow unauthenticated clients on an address that other hosts\n"
-    "                        can reach, or on data that was served with authentication\n"
+    "                        can reach\n"
     "  --history TIME        keep old snapshots and transaction logs for TIME, for use by\n"
     "                        zklua history, show and restore (default 7d); 0 disables this.\n"
     "                        Units: ms, s, m, h, d, w, or sec, second, min, minute, hr, hour,\n"
@@ -78,6 +81,11 @@ static const char usage[] =
     "\n";
 /* A string has at most 4095 bytes in C. */
 static const char usage_end[] =
+    "Before an upgrade:\n"
+    "  --check-restart PID   as root, check whether this executable accepts the arguments,\n"
+    "                        environment, configuration, TLS and JAAS files of the running\n"
+    "                        `zklua server` PID. It opens no port, and does not load the data\n"
+    "\n"
     "Data directory tools:\n"
     "  --check DIR           read all of DIR and report whether it is intact; changes nothing\n"
     "  --salvage DIR OUT     copy the readable data of a corrupt DIR to OUT, and report what\n"
@@ -307,7 +315,8 @@ static int reject_argument(const char *word)
 /* Rejects `word`. An option that the help lists for another mode is not called unknown. */
 static int reject_option(const char *word)
 {
-    static const char *const modes[] = { "--local", "--check", "--salvage", "--to-ensemble" };
+    static const char *const modes[] = { "--local", "--check", "--check-restart", "--salvage",
+                                         "--to-ensemble" };
     if (strcmp(word, "--step") == 0 || strcmp(word, "--explain") == 0) {
         return zkl_misused("%s requires --ensemble N DIR", word);
     }
@@ -325,7 +334,7 @@ static int reject_option(const char *word)
     return zkl_misused("unknown option %s%s", name, explain_hidden(name));
 }
 
-static int run_options(int argc, char **argv, struct zkl_plan *plan)
+static int plan_options(int argc, char **argv, struct zkl_plan *plan)
 {
     zkl_plan_command_defaults(plan);
     const char *data = NULL, *http = NULL;
@@ -400,8 +409,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         if (status != ZKL_EXIT_OK) return status;
     }
     plan->is_open = open;
-    status = zkl_start_check(plan, NULL, NULL);
-    return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
+    return zkl_start_check(plan, NULL, NULL);
 }
 
 /* Behind `--local`: a directory or none, then what is to be kept. */
@@ -450,11 +458,10 @@ static int run_playground(int argc, char **argv)
     return zkl_playground_run(&options);
 }
 
-static int run_zoo_cfg(int argc, char **argv, struct zkl_plan *plan)
+static int plan_zoo_cfg(int argc, char **argv, struct zkl_plan *plan)
 {
     if (zkl_reject_script_command(argv[argc - 1])) return ZKL_EXIT_USAGE;
-    int status = zkl_plan_from_arguments(plan, argc, argv);
-    return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
+    return zkl_plan_from_arguments(plan, argc, argv);
 }
 
 /* Rejects an option, and the empty name that a variable leaves if it is not set. */
@@ -500,6 +507,14 @@ static bool run_command(int argc, char **argv, int *status)
 int zkl_server_main(int argc, char **argv)
 {
     int status;
+    bool only_checks = argc > 1 && strcmp(argv[1], "--check-restart") == 0;
+    if (only_checks && !has_word(argc, argv, "--help")) {
+        if (argc != 3 || argv[2][0] == '\0' || argv[2][strspn(argv[2], "0123456789")] != '\0')
+            return zkl_misused("--check-restart takes the process id of a server");
+        zkl_pipe_limit_waits();
+        argv = zkl_running_server_adopt(argv[2], &argc);
+        if (argv == NULL) return ZKL_EXIT_FAILED;
+    }
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
             fputs(usage, stdout);
@@ -516,15 +531,18 @@ int zkl_server_main(int argc, char **argv)
         if (zkl_invisible_find(zkl_text(argv[i]), "/", found))
             zkl_complain("note: argument %d %s", i, found);
     }
-    if (run_command(argc, argv, &status)) return status;
-    if (has_word(argc, argv, "--ensemble")) return run_playground(argc, argv);
+    if (!only_checks && run_command(argc, argv, &status)) return status;
+    if (!only_checks && has_word(argc, argv, "--ensemble")) return run_playground(argc, argv);
     struct zkl_plan *plan = calloc(1, sizeof *plan);
     if (plan == NULL) return zkl_fail("cannot start: %s", strerror(ENOMEM));
-    if (argc > 1 && strcmp(argv[1], "--local") == 0)
+    if (!only_checks && argc > 1 && strcmp(argv[1], "--local") == 0) {
         status = run_local(argc, argv, plan);
-    else
-        status = zkl_names_zoo_cfg(argc, argv) ? run_zoo_cfg(argc, argv, plan)
-                                               : run_options(argc, argv, plan);
+    } else {
+        status = zkl_names_zoo_cfg(argc, argv) ? plan_zoo_cfg(argc, argv, plan)
+                                               : plan_options(argc, argv, plan);
+        if (status == ZKL_EXIT_OK)
+            status = only_checks ? zkl_plan_check(plan) : zkl_plan_serve(plan);
+    }
     free(plan->users);
     explicit_bzero(plan, sizeof *plan);
     free(plan);

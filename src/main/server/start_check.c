@@ -6,6 +6,7 @@
 #include "main/server/auth_demands.h"
 #include "main/server/errors.h"
 #include "main/server/stray_demands.h"
+#include "main/server/unit_check.h"
 #include "main/server/unread_flags.h"
 
 /* Unread flags do not stop a server that is configured by options: it replaces no Java server, so the
@@ -13,11 +14,11 @@
 int zkl_start_check(const struct zkl_plan *plan, const struct zkl_jvm_flags *applied,
                     const struct zkl_installation *installation)
 {
-    enum zkl_auth_verdict verdict = zkl_auth_demands_check(plan);
+    bool is_met = zkl_auth_demands_check(plan);
     bool has_options = plan->cfg_name == NULL && installation == NULL;
-    bool only_warns = verdict == ZKL_AUTH_MET && has_options;
-    bool is_safe = zkl_unread_flags_check(plan, applied, installation, only_warns);
+    bool is_safe = zkl_unread_flags_check(plan, applied, installation, is_met && has_options);
+    is_safe = zkl_unit_check(plan) && is_safe;
     is_safe = zkl_stray_demands_check(plan, applied) && is_safe;
     if (has_options) zkl_unread_flags_warn_service();
-    return is_safe && verdict != ZKL_AUTH_REFUSED ? ZKL_EXIT_OK : ZKL_EXIT_USAGE;
+    return is_safe && is_met ? ZKL_EXIT_OK : ZKL_EXIT_USAGE;
 }

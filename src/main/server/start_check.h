@@ -1,6 +1,6 @@
 /* Refuses a finished plan that has lost a demand for authentication: one that its data directory
  * records (auth_demands.h), one in flags that were not read (unread_flags.h), or one in a place where it
- * has no effect (stray_demands.h). */
+ * has no effect (stray_demands.h). Also refuses an unsafe systemd unit (unit_check.h). */
 #ifndef ZKLUA_MAIN_SERVER_START_CHECK_H
 #define ZKLUA_MAIN_SERVER_START_CHECK_H
 

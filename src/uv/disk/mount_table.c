@@ -1,8 +1,9 @@
 /* See mount_table.h. */
-#define _DEFAULT_SOURCE /* getline, strsep */
+#define _DEFAULT_SOURCE /* getline, realpath, strsep */
 
 #include "uv/disk/mount_table.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,4 +51,22 @@ const char *zkl_path_below(const char *path, const char *directory)
     while (size > 0 && directory[size - 1] == '/') size--;
     if (strncmp(path, directory, size) != 0) return NULL;
     return path[size] == '/' || path[size] == '\0' ? path + size : NULL;
+}
+
+bool zkl_path_resolve(const char *path, char whole[PATH_MAX])
+{
+    char part[PATH_MAX];
+    size_t size = strlen(path);
+    if (size >= sizeof part) return false;
+    memcpy(part, path, size + 1);
+    while (realpath(size > 0 ? part : path[0] == '/' ? "/" : ".", whole) == NULL) {
+        if (errno != ENOENT || size == 0) return false;
+        do size--;
+        while (size > 0 && part[size] != '/');
+        part[size] = '\0';
+    }
+    const char *rest = path + size + strspn(path + size, "/");
+    size_t used = strlen(whole);
+    if (used == 1) used = 0; /* "/" */
+    return snprintf(whole + used, PATH_MAX - used, "/%s", rest) < (int)(PATH_MAX - used);
 }

@@ -2,6 +2,7 @@
 #ifndef ZKLUA_UV_DISK_MOUNT_TABLE_H
 #define ZKLUA_UV_DISK_MOUNT_TABLE_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 
@@ -24,5 +25,8 @@ void zkl_mount_table_close(struct zkl_mount_table *table);
 
 /* Returns the rest of `path` after `directory`: "" or "/NAME...". NULL if the path is elsewhere. */
 const char *zkl_path_below(const char *path, const char *directory);
+
+/* As realpath, but the last components of `path` need not exist. */
+bool zkl_path_resolve(const char *path, char whole[PATH_MAX]);
 
 #endif

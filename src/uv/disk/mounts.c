@@ -16,24 +16,6 @@
 
 enum { BTRFS_SUBVOLUME_INODE = 256 };
 
-/* The whole name of a path of which some may not be there. */
-static bool find_name(const char *path, char whole[PATH_MAX])
-{
-    char part[PATH_MAX];
-    size_t size = strlen(path);
-    if (size >= sizeof part) return false;
-    memcpy(part, path, size + 1);
-    while (realpath(size > 0 ? part : path[0] == '/' ? "/" : ".", whole) == NULL) {
-        if (errno != ENOENT || size == 0) return false;
-        do size--; while (size > 0 && part[size] != '/');
-        part[size] = '\0';
-    }
-    const char *rest = path + size + strspn(path + size, "/");
-    size_t used = strlen(whole);
-    if (used == 1) used = 0; /* "/" */
-    return snprintf(whole + used, PATH_MAX - used, "/%s", rest) < (int)(PATH_MAX - used);
-}
-
 /* Whether a mount shows the directory that would be there without it. For ReadWritePaths and
  * StateDirectory, systemd binds even an empty mount point onto itself. */
 static bool is_bound_onto_itself(const struct zkl_mount_table *mount)
@@ -81,7 +63,7 @@ bool zkl_host_lacks_disk(const char *directory, char point[PATH_MAX])
 {
     char name[PATH_MAX], whole[PATH_MAX];
     snprintf(name, sizeof name, "%s/version-2", directory);
-    if (access(name, F_OK) == 0 || !find_name(directory, whole)) return false;
+    if (access(name, F_OK) == 0 || !zkl_path_resolve(directory, whole)) return false;
     FILE *table = setmntent("/etc/fstab", "re");
     const struct mntent *mount;
     bool lacks = false;

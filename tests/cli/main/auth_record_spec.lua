@@ -41,10 +41,6 @@ describe("the record of authentication #once", function()
     return launch(line, env):finish()
   end
 
-  local function shell(commands)
-    assert.equal(0, program.run({ "sh", "-ec", commands }, { cwd = root }).code)
-  end
-
   local function stop()
     running:kill("sigkill")
     running:finish()
@@ -112,7 +108,7 @@ describe("the record of authentication #once", function()
         local before = record()
         for _, line in ipairs({ "bin/zkServer.sh start-foreground", "bin/zkServer.sh start", "server conf/zoo.cfg",
           "server --data data --port " .. port, ("server -Dzookeeper.%s= conf/zoo.cfg"):format(case.off) }) do
-          assert.matches("data was served with " .. case.key .. " from JVM flags", refused(line), 1, true)
+          assert.matches("data was served with " .. case.key, refused(line), 1, true)
         end
         assert.matches(("start once with %s=false"):format(case.off), refused("server conf/zoo.cfg"), 1, true)
         assert.matches("refused .* was served with " .. case.key, run("preflight conf").stdout)
@@ -161,166 +157,37 @@ describe("the record of authentication #once", function()
     assert.matches("no longer requires", files.read(root .. "/logs/zookeeper-u-server-h.out"))
   end)
 
-  it("keeps the demand through a start with a password file, and drops it with --open", function()
+  it("keeps the demand through a start with a password file, and refuses --open until the record is removed", function()
     local bare = "server --data data --port " .. port
     starts("server " .. ENFORCE .. " conf/zoo.cfg")
     starts(bare .. " --password-file users")
-    assert.matches("--open", refused(bare), 1, true)
-    assert.matches("dropped by --open", starts(bare .. " --open"), 1, true)
+    refused(bare)
+    assert.matches("on purpose, remove data/zklua.auth\n", refused(bare .. " --open"), 1, true)
+    assert(os.remove(root .. "/data/zklua.auth"))
     starts(bare)
+    assert.is_true(anonymous_write())
   end)
 
-  it("lets an edit of zoo.cfg or an omitted option end the demand, with a warning", function()
+  it("refuses a zoo.cfg that has lost a line or a value, and an omitted option", function()
     configure(ENFORCE_LINES)
     starts("server conf/zoo.cfg")
-    configure()
-    assert.matches("warn.* no longer requires authentication of clients", starts("server ./conf/zoo.cfg"))
-    starts("server --data data --password-file users --port " .. port)
-    assert.matches("warn.* no longer requires", starts("server --data data --port " .. port))
-    assert.is_nil(record())
+    for _, rest in ipairs({ "", "enforce.auth.schemes=digest\n", "enforce.auth.enabled=" }) do
+      configure(rest)
+      assert.matches("start once with enforce.auth.enabled=false", refused("server conf/zoo.cfg"), 1, true)
+    end
+    assert.matches("refused .* was served with enforce.auth.enabled", run("preflight conf").stdout)
+    assert.equal(VERSION_1, record())
+    starts("server --data other --password-file users --port " .. port)
+    assert.matches("--password-file", refused("server --data other --port " .. port), 1, true)
   end)
 
-  it("ends a demand from a zoo.cfg only in a start that reads the same file #heavy", function()
-    configure(ENFORCE_LINES .. "dataDir=data\n")
-    configure("", "other.cfg")
-    starts("server conf/zoo.cfg")
-    assert.matches("from " .. root .. "/conf/zoo.cfg", refused("server other.cfg"), 1, true)
-    assert.equal(2, program.run({ program.zklua(), "server", "--data", root .. "/data" }, { cwd = "/" }).code)
-    shell("mv conf v1 && mkdir v2 && cp other.cfg v2/zoo.cfg && ln -s v1 conf")
-    refused("server other.cfg")
-    starts("server conf/zoo.cfg")
-    shell("ln -sfn v2 conf")
-    refused("server conf/zoo.cfg")
-    configure("", "v1/zoo.cfg")
-    assert.matches("JAVA_OPTS sets -Dzookeeper.enforce.auth.enabled",
-      refused("server v1/zoo.cfg", { JAVA_OPTS = ENFORCE }), 1, true)
-    assert.matches("no longer requires", starts("server v1/zoo.cfg"))
-  end)
-
-  describe("from a linked zoo.cfg #heavy", function()
-    local UPDATE = "ln -sfn ..v2 conf/..data; rm -r conf/..v1"
-
-    -- conf is a Kubernetes volume, whose second version lacks the demand.
-    before_each(function()
-      shell("mv conf/zoo.cfg open.cfg; mkdir -p conf/..v1/sub conf/..v2/sub other; ln -s ..v1 conf/..data\n"
-        .. "ln -s ..data/zoo.cfg ..data/sub conf; ln -s conf/zoo.cfg link.cfg; ln -s conf etc")
-      for _, name in ipairs({ "zoo.cfg", "sub/zoo.cfg" }) do
-        configure(ENFORCE_LINES, "conf/..v1/" .. name)
-        configure("", "conf/..v2/" .. name)
-      end
-    end)
-
-    for _, case in ipairs({
-      { "server conf/zoo.cfg", UPDATE },
-      { "bin/zkServer.sh start-foreground", UPDATE },
-      { "server conf/sub/zoo.cfg", UPDATE },
-      { "server link.cfg", UPDATE },
-      { "server etc/zoo.cfg", UPDATE, "bin/zkServer.sh start-foreground" },
-      { "server conf/..v1/zoo.cfg", UPDATE, "server link.cfg" },
-      { "server link.cfg", "cp open.cfg link.cfg", "server conf/..v1/zoo.cfg" },
-    }) do
-      it("ends a demand after an edit: " .. table.concat(case, "; "), function()
-        starts(case[1])
-        shell(case[2])
-        assert.matches("warn.* no longer requires authentication of clients", starts(case[3] or case[1]))
-        assert.is_true(anonymous_write())
-        assert.is_nil(record())
-      end)
+  it("enforces a record whatever source it names", function()
+    assert(uv.fs_mkdir(root .. "/data", 448))
+    for source, crc in pairs({ options = "39190290", pipe = "e8d12001", ["/etc/a b/zoo.cfg"] = "752558c4" }) do
+      write("data/zklua.auth", ("zklua.auth 1\ndigestUsersFile - %s\ncrc32 %s\n"):format(source, crc))
+      assert.matches("was served with", refused("server --data data --port " .. port))
     end
-
-    for _, first in ipairs({ "conf/zoo.cfg", "conf/..v1/zoo.cfg" }) do
-      it("refuses other, missing and empty files after " .. first, function()
-        starts("server " .. first)
-        local before = record()
-        refused("server conf/..v2/zoo.cfg")
-        shell(UPDATE .. "; cp -a conf other; ln -sfn other/conf etc")
-        assert.not_matches("was served with", run("preflight conf").stdout)
-        for _, name in ipairs({ "open.cfg", "conf/sub/zoo.cfg", "etc/zoo.cfg" }) do
-          assert.matches("was served with", refused("server " .. name))
-        end
-        assert.matches("was served with",
-          program.run({ program.zklua(), "server", "conf/zoo.cfg" }, { cwd = root .. "/other" }).stderr)
-        for _, damage in ipairs({ ": >conf/zoo.cfg", "rm conf/..data" }) do
-          shell(damage)
-          refused("server conf/zoo.cfg")
-          refused("bin/zkServer.sh start-foreground")
-          refused("server open.cfg")
-        end
-        assert.equal(before, record())
-      end)
-    end
-
-    it("refuses another link in the same directory after the recorded file was renamed", function()
-      configure(ENFORCE_LINES, "other/zoo.cfg")
-      starts("server other/zoo.cfg")
-      shell("cd other; mv zoo.cfg zoo.cfg.bak; cp ../open.cfg dev-1.cfg; ln -s dev-1.cfg dev.cfg")
-      assert.matches("was served with", refused("server other/dev.cfg"))
-    end)
-
-    it("records the resolved path", function()
-      starts("server link.cfg")
-      assert.equal(uv.fs_realpath(root .. "/link.cfg"), record():match("digest ([^\n]*)"))
-    end)
-
-    it("ends a demand whose value was removed from a last line without a newline", function()
-      starts("server conf/zoo.cfg")
-      configure("enforce.auth.enabled=")
-      assert.matches("no longer requires", starts("server conf/zoo.cfg"))
-    end)
-
-    -- The first target of app/zoo.cfg, which has the demand, and commands that then run in app. ../open.cfg lacks it.
-    for _, case in ipairs({
-      { "v1.cfg", "cp ../open.cfg v2.cfg; ln -sf v2.cfg zoo.cfg; rm v1.cfg", is_edit = true },
-      { "v1/a.cfg", "cp ../open.cfg v10/a.cfg; ln -sf v10/a.cfg zoo.cfg; rm -r v1", is_edit = true },
-      { "../shared.cfg", "cp ../open.cfg zoo.cfg; cd ..; mv app app2; ln -s app2 app", is_edit = true },
-      { "v1.cfg", "cp ../open.cfg zoo_sample.cfg; ln -sf zoo_sample.cfg zoo.cfg" },
-      { "v1.cfg", "cp ../open.cfg zoo_sample.cfg; ln -sf zoo_sample.cfg v1.cfg" },
-      { "v1.cfg", "rm v1.cfg zoo.cfg; cp ../open.cfg zoo.cfg" },
-      { "v1.cfg", "cp ../open.cfg v10/v1.cfg; ln -sf v10/v1.cfg zoo.cfg; rm v1.cfg" },
-      { "v1.cfg", "mkdir ../app2; cp ../open.cfg ../app2/v1.cfg; ln -sf ../app2/v1.cfg zoo.cfg; rm v1.cfg" },
-      { "v1/a.cfg", "cp ../open.cfg v10/b.cfg; ln -sf v10/b.cfg zoo.cfg; rm -r v1" },
-      { "../app.cfg", "cp ../open.cfg ../app2.cfg; ln -sf ../app2.cfg zoo.cfg; rm ../app.cfg" },
-      { "../etc/a.cfg", "cd ..; cp open.cfg other/a.cfg; ln -sfn other etc; rm -r conf" },
-    }) do
-      it(("%s after a link to %s and: %s"):format(case.is_edit and "starts" or "refuses", case[1], case[2]), function()
-        shell("mkdir -p app/v1 app/v10; ln -s " .. case[1] .. " app/zoo.cfg")
-        configure(ENFORCE_LINES, "app/" .. case[1])
-        starts("server app/zoo.cfg")
-        shell("cd app; " .. case[2])
-        if not case.is_edit then
-          assert.matches("start once with enforce.auth.enabled=false", refused("server app/zoo.cfg"), 1, true)
-          configure("enforce.auth.enabled=false\n", "app/zoo.cfg")
-        end
-        assert.matches("no longer requires", starts("bin/zkServer.sh --config app start-foreground"))
-      end)
-    end
-
-    it("refuses another key of the ConfigMap, and another ConfigMap", function()
-      starts("server conf/zoo.cfg")
-      shell(UPDATE .. "; cp open.cfg conf/..v2; ln -s ..data/open.cfg conf")
-      assert.matches("was served with", refused("server conf/open.cfg"))
-      shell("mv conf conf2; ln -s conf2 conf")
-      assert.matches("was served with", refused("server conf/zoo.cfg"))
-    end)
-
-    it("refuses a directory that was replaced by a link to another", function()
-      starts("server conf/zoo.cfg")
-      shell("cp open.cfg other/zoo.cfg; rm -r conf; ln -s other conf")
-      assert.matches("was served with", refused("server conf/zoo.cfg"))
-    end)
-
-    it("refuses another file on standard input", function()
-      shell("ln -s /dev/stdin stdin.cfg")
-      for _, name in ipairs({ "/dev/stdin", "/dev/fd/0", "stdin.cfg" }) do
-        local function serve(input)
-          return program.start({ "sh", "-c", 'exec "$0" server $1 <$2', program.zklua(), name, input }, { cwd = root })
-        end
-        running = serve("conf/zoo.cfg")
-        running:says(" info  serving at ", "stderr")
-        stop()
-        assert.matches("was served with", serve("open.cfg"):finish().stderr)
-      end
-    end)
+    starts("server -Dzookeeper.digestUsersFile=users conf/zoo.cfg")
   end)
 
   it("starts a moved directory with a moved zoo.cfg that has the demand #heavy", function()
@@ -330,21 +197,13 @@ describe("the record of authentication #once", function()
     assert(uv.fs_rename(root .. "/data", root .. "/moved") and os.remove(root .. "/conf/zoo.cfg"))
     configure(ENFORCE_LINES, "new.cfg", "moved")
     assert.not_matches("no longer", starts("server new.cfg"))
-    assert.matches(root .. "/new.cfg", record("moved"), 1, true)
-  end)
-
-  it("keeps a demand from a piped zoo.cfg #heavy", function()
-    configure(ENFORCE_LINES, "piped.cfg")
-    running = program.start({ "bash", "-c", 'exec "$0" server <(cat piped.cfg)', program.zklua() }, { cwd = root })
-    running:says(" info  serving at ", "stderr")
-    assert.matches("from a piped zoo.cfg", refused("server conf/zoo.cfg"), 1, true)
-    refused("server --data data --port " .. port)
+    assert.equal(VERSION_1, record("moved"))
   end)
 
   it("lets options neither weaken a demand, nor lose theirs to a zoo.cfg", function()
     local bare = "server --data data --port " .. port
     starts(bare .. " --password-file users")
-    assert.matches("from command-line options", refused("server conf/zoo.cfg"), 1, true)
+    refused("server conf/zoo.cfg")
     configure("digestUsersFile=users\n", "users.cfg")
     for _, line in ipairs({ "server users.cfg", "server -Dzookeeper.digestUsersFile=users conf/zoo.cfg" }) do
       starts(line)
@@ -352,36 +211,12 @@ describe("the record of authentication #once", function()
       refused(bare)
       refused("server conf/zoo.cfg")
     end
-    starts("server users.cfg")
-    assert(os.remove(root .. "/users.cfg"))
-    refused("server conf/zoo.cfg")
   end)
 
   it("does not take an off setting that was there all along for a drop #heavy", function()
     configure("enforce.auth.enabled=false\n")
     starts("server -Dzookeeper.digestUsersFile=users conf/zoo.cfg")
-    assert.matches("on purpose, remove " .. root .. "/data/zklua.auth", refused("server conf/zoo.cfg"), 1, true)
-    assert(os.remove(root .. "/data/zklua.auth"))
-    configure("enforce.auth.enabled=false\ndigestUsersFile=users\n")
-    starts("server conf/zoo.cfg")
-    configure("enforce.auth.enabled=false\n")
-    assert.matches("no longer requires", starts("server conf/zoo.cfg"))
-  end)
-
-  it("advises --open only for a standalone server's directory that has its logs #heavy", function()
-    local other = ports.reserve(2)
-    for data, lines in pairs({
-      split = "dataLogDir=logs\n",
-      member = ("standaloneEnabled=false\nserver.1=127.0.0.1:%d:%d\n"):format(other[1], other[2]),
-    }) do
-      assert(uv.fs_mkdir(root .. "/" .. data, 448))
-      write(data .. "/myid", "1\n")
-      configure(lines, nil, data)
-      starts("server " .. ENFORCE .. " conf/zoo.cfg")
-      local log = refused(("server --data %s --port %d"):format(data, port))
-      assert.not_matches("--open", log, 1, true)
-      assert.matches("enforce.auth.enabled=false in its zoo.cfg", log, 1, true)
-    end
+    assert.matches("on purpose, remove " .. root .. "/data/zklua.auth\n", refused("server conf/zoo.cfg"), 1, true)
   end)
 
   it("refuses a demand inside another value, or in a variable that is not applied #heavy", function()
@@ -406,13 +241,6 @@ describe("the record of authentication #once", function()
     configure("dataLogDir=logs ssl.keyStore.password=example\n")
     refused("server conf/zoo.cfg")
     assert.is_nil((uv.fs_stat(root .. "/logs ssl.keyStore.password=example")))
-  end)
-
-  it("treats the container's ZOO_CFG_EXTRA like a flag", function()
-    configure(ENFORCE_LINES)
-    starts("bin/zkServer.sh start-foreground", { ZOO_CFG_EXTRA = ENFORCE_LINES:gsub("\n", " ") })
-    configure()
-    refused("bin/zkServer.sh start-foreground")
   end)
 
   it("is not changed by a start that finds the directory in use", function()
@@ -510,7 +338,7 @@ describe("the record of authentication #once", function()
       .. stores:gsub("@", "ssl"))
     starts("server tls.cfg")
     configure()
-    assert.matches("served with TLS on every client port from", refused("server conf/zoo.cfg"))
+    assert.matches("served with TLS on every client port, but", refused("server conf/zoo.cfg"))
   end)
 
   it("covers authentication between members #extra", function()
@@ -524,10 +352,10 @@ describe("the record of authentication #once", function()
     write("data/myid", "1\n")
     configure(members .. "java.security.auth.login.config=jaas\nquorum.auth.enableSasl=true\n"
       .. "quorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true\n")
-    configure(members, "other.cfg")
     starts("server conf/zoo.cfg")
-    assert.matches("SASL authentication of members", refused("server other.cfg"))
     configure(members)
+    assert.matches("SASL authentication of members", refused("server conf/zoo.cfg"))
+    configure(members .. "quorum.auth.serverRequireSasl=false\n")
     assert.matches("no longer requires SASL authentication of members", starts("server conf/zoo.cfg"))
   end)
 end)

@@ -214,8 +214,7 @@ function Fixture:check_local(writer, reader)
   assert.equal("persistent\n", self.run({ reader, "-s", place.servers, "get", "/p" }))
 end
 
---- Checks that `reader` enforces the zklua.auth of `writer`, until the zoo.cfg that required authentication stops
---- requiring it.
+--- Checks that `reader` enforces the zklua.auth of `writer`, until a zoo.cfg turns authentication off.
 function Fixture:check_auth(writer, reader)
   local other = self:config(nil, "other.cfg")
   local function assert_protected()
@@ -223,19 +222,13 @@ function Fixture:check_auth(writer, reader)
     assert.equal(2, result.code)
     assert.matches("was served with enforce.auth.enabled", result.stderr, 1, true)
   end
-  -- As Kubernetes does for a ConfigMap.
-  local function publish(version, lines)
-    self.run({ "sh", "-ec", "rm -rf ..v*; mkdir $0; ln -sfn $0 ..data; ln -sf ..data/zoo.cfg .", "..v" .. version },
-      { cwd = self.directory })
-    return self:config(lines)
-  end
 
   local required = "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n"
-  for version, zklua in ipairs({ writer, reader, writer }) do
-    self:serve(zklua, publish(version, required)):stop()
+  for _, zklua in ipairs({ writer, reader, writer }) do
+    self:serve(zklua, self:config(required)):stop()
     assert_protected()
   end
-  local server = self:serve(reader, publish(4))
+  local server = self:serve(reader, self:config("enforce.auth.enabled=false\n"))
   server:logs("no longer requires authentication")
   server:stop()
   self:serve(writer, "-Dzookeeper.enforce.auth.enabled=true", "-Dzookeeper.enforce.auth.schemes=digest", other):stop()

@@ -41,7 +41,6 @@ local function credential_cases()
     override new/password.conf
     systemctl restart zklua-server
     needs_password guest:2181
-    not logged 'warn.*--open'
     not affected password]])
 
   case("the TLS override admits only clients with the password", [[
@@ -344,7 +343,7 @@ describe("on Debian 12,", function()
     no_override
     keeps kept]])
 
-  case("a restored zklua.auth requires the password only if the override is restored first", [[
+  case("a restored zklua.auth requires the password, also before the override is restored", [[
     begin new
     override new/password.conf
     systemctl start zklua-server
@@ -357,14 +356,16 @@ describe("on Debian 12,", function()
       mkdir $STOCK
       (cd /srv && bash -e <(sed '/^mv /d; s,zookeeper,private/zklua-server,g' /share/upgrade/restore.sh))
       test -e $STOCK/zklua.auth
-      systemctl start zklua-server
     }
     restore_on_new_host
+    systemctl start zklua-server
     needs_password guest:2181
     no_override
     restore_on_new_host
-    has_node kept
-    not test -e $STOCK/zklua.auth]])
+    does_not_start
+    logged 'remove /var/lib/zklua-server/zklua.auth'
+    rm /var/lib/zklua-server/zklua.auth
+    keeps kept]])
 
   describe("after the take-over of zookeeperd,", function()
     lazy_setup(function()
@@ -403,12 +404,21 @@ describe("on Debian 12,", function()
       systemctl is-active zklua-server]])
   end)
 
-  case("a server with data in its private /tmp warns, and the guide's commands rescue the nodes", [[
+  case("a server refuses data in its private /tmp, but another service's temporary server starts", [[
     begin new
+    override 1.0/{zoo_cfg,take_over}.conf
+    does_not_start
+    logged 'PrivateTmp'
+    systemctl stop zklua-server
+    for clear in '' 'env -i'; do
+      systemd-run --wait -p PrivateTmp=yes sh -c "$clear zklua server --data /tmp/zk & zklua -s $ZKLUA_SERVER ls /"
+    done]])
+
+  case("the guide's commands rescue the nodes from a private /tmp", [[
+    begin old
     override 1.0/{zoo_cfg,take_over}.conf
     systemctl start zklua-server
     add_node kept
-    logged 'warn.*PrivateTmp'
     rescue upgrade/rescue.txt
     has_node kept
     not affected tmp]])
@@ -479,6 +489,30 @@ describe("on Debian 12,", function()
       has_node rescued
       not affected tmp]])
 
+    case("restarts a server with a password and TLS", [[
+      begin old
+      override old/{password,tls}.conf
+      systemctl start zklua-server
+      install_package new
+      test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua]])
+
+    for _, refusal in ipairs({
+      { "--open beside the credential", "credential 'password'",
+        "override <(grep -v ZKLUA_OPTIONS old/password.conf); systemctl start zklua-server" },
+      { "options that exclude each other", "--history-size",
+        "override <(printf '[Service]\\nEnvironment=\"ZKLUA_OPTIONS=--history 0 --history-size 1G\"')\n"
+        .. "systemctl start zklua-server" },
+      { "an override that was removed", "ZKLUA_",
+        "override old/password.conf; systemctl start zklua-server; no_override" },
+    }) do
+      case("does not restart a server into a refusal of " .. refusal[1], ([[
+        begin old
+        %s
+        pid=$(property MainPID)
+        install_package new 2>&1 | grep -F -e "%s"
+        equal $pid "$(property MainPID)"]]):format(refusal[3], refusal[2]))
+    end
+
     case("restarts an ordinary server, even one that is not enabled", [[
       begin old
       systemctl start zklua-server
@@ -525,11 +559,14 @@ describe("on Debian 11,", function()
     has_node kept
     rm -r /etc/zookeeper]])
 
-  case("1.0's password override leaves the server open, which its log and the manual's check report", [[
-    begin new
+  case("1.0's password override stops the start, and the upgrade leaves such a server running", [[
+    begin old
     override 1.0/password.conf
     systemctl restart zklua-server
-    add_node anybody
     affected password
-    logged 'warn.*--open']])
+    install_package new
+    add_node anybody
+    systemctl stop zklua-server
+    does_not_start
+    logged 'but --open allows']])
 end)

@@ -10,9 +10,9 @@ M.GLOBAL = {
 
 --- The names of the options of `zklua server`; src/main/server/server.c reads them.
 M.SERVER = {
-  "--audit", "--ca", "--cert", "--check", "--data", "--ensemble", "--explain", "--help", "--history", "--history-size",
-  "--http", "--key", "--listen", "--local", "--memory", "--open", "--password-file", "--port", "--salvage", "--slow",
-  "--step", "--to-ensemble",
+  "--audit", "--ca", "--cert", "--check", "--check-restart", "--data", "--ensemble", "--explain", "--help",
+  "--history", "--history-size", "--http", "--key", "--listen", "--local", "--memory", "--open", "--password-file",
+  "--port", "--salvage", "--slow", "--step", "--to-ensemble",
 }
 
 --- Whether the first argument after the options names a script, and not a command.

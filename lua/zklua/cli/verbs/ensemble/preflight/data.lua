@@ -249,7 +249,7 @@ local function check_place(report, directory)
     local tmp = (path .. "/"):match("^(/tmp)/") or (path .. "/"):match("^(/var/tmp)/")
     if tmp then
       report:add("warning", "temporary-directory", ("%s is in %s, which the system may clean; with PrivateTmp, "
-        .. "as in zklua-server.service, the server starts empty, and each restart erases all nodes")
+        .. "as in zklua-server.service, the server refuses to start, because each stop erases all nodes")
         :format(directory, tmp),
         "after stopping Apache ZooKeeper, move the directory below /var/lib, and change zoo.cfg")
       return
