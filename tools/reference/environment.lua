@@ -126,8 +126,9 @@ M.READ = {
     { "SSH_CONNECTION", "if set, `zklua page` prints how to forward its port over SSH" },
     { "NOTIFY_SOCKET", "set by systemd: the socket to which `zklua server` reports readiness" },
     { "CREDENTIALS_DIRECTORY", "set by systemd: if it has the file `password`, `zklua server` refuses `--open`" },
-    { "SYSTEMD_EXEC_PID", "set by systemd: if it names another process, `zklua server` accepts data in a private "
-      .. "`/tmp`, unless its zoo.cfg is outside it. If unset, the same holds if the parent process shares that `/tmp`" },
+    { "SYSTEMD_EXEC_PID", "set by systemd: if it names another process, `zklua server` accepts data in a "
+      .. "private `/tmp`, unless its zoo.cfg is outside it. If unset, the same holds if the parent process "
+      .. "shares that `/tmp`" },
   } },
 }
 

@@ -105,7 +105,7 @@ static const struct demand {
       "sessionRequireClientSASLAuth", "false", FLAG(logins.is_required) },
     { "requireClientAuthScheme", "SASL authentication of clients", scheme_sasl,
       "sessionRequireClientSASLAuth", "false", FLAG(logins.is_required) },
-    { "enforce.auth.enabled", "authentication of clients", listed_schemes,
+    { "enforce.auth.enabled", "authentication by enforce.auth.schemes", listed_schemes,
       "enforce.auth.enabled", "false", FLAG(logins.is_enforced) },
     { "digestUsersFile", "a user of the password file", passwords,
       "enforce.auth.enabled", "false", FLAG(logins.is_enforced) },

@@ -22,6 +22,7 @@ describe("HTTPS of a server #once", function()
       server:stop()
       server = nil
     end
+    os.remove(made:file("data/zklua.auth")) -- the next case may require less
   end)
 
   local function command(...)

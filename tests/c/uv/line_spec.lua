@@ -120,6 +120,7 @@ describe("members with TLS #once", function()
   local function start(id, tls, host, overheard, env)
     local data = made:file(tostring(id))
     os.execute("mkdir -p " .. data)
+    os.remove(data .. "/zklua.auth") -- an earlier start may have required TLS
     write(data .. "/myid", id .. "\n")
     local lines = { "tickTime=500", "clientPortAddress=127.0.0.1", "clientPort=" .. ports[id], "dataDir=" .. data,
       "4lw.commands.whitelist=*", tls }

@@ -51,6 +51,7 @@ describe("preflight with TLS #once", function()
   end
 
   local function configure(text)
+    os.remove(made:file("data/zklua.auth")) -- an earlier server may have required more
     made:write("zoo.cfg", ("dataDir=%s\nclientPort=0\nclientPortAddress=127.0.0.1\n%s"):format(made:file("data"), text))
     assert(uv.fs_chmod(made:file("zoo.cfg"), 384))
     return made:file("zoo.cfg")

@@ -324,7 +324,7 @@ describe("the record of authentication #once", function()
       configure()
       starts("server conf/zoo.cfg") -- without the port, nothing is exposed
       configure(lines)
-      assert.matches("served with " .. key .. " .* start once with " .. off, refused("server conf/zoo.cfg"))
+      assert.matches("served with " .. key .. ", .* start once with " .. off, refused("server conf/zoo.cfg"))
       assert.matches("no longer requires", starts(("server -Dzookeeper.%s conf/zoo.cfg"):format(off)))
       assert.is_nil(record())
     end

@@ -246,6 +246,7 @@ describe("on Debian 12,", function()
         override new/{password,tls}.conf
         ZKLUA_AUTH=@/etc/zklua/password ZKLUA_TLS_CA=/etc/zklua/ca.pem ZKLUA_SERVER=tls:zk1:2281 keeps kept
         no_override
+        rm $STOCK/zklua.auth
         keeps kept]])
 
       case("a zoo.cfg does not start beside the stock unit's nodes", begin("new") .. [[
