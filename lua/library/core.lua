@@ -70,8 +70,9 @@ function core.lock(file) end
 --- Opens a file for writing, preserving its links, type, mode and owner; see src/lua/output_file.c.
 ---@param name string
 ---@param atomic boolean|nil  fail unless a rename can replace the file and keep its owner
+---@param is_shared boolean|nil  a new file follows the umask, instead of getting mode 0600
 ---@return zklua.core.OutputFile|nil, string|nil problem, boolean|nil later  true: a fifo has no reader yet
-function core.output_file(name, atomic) end
+function core.output_file(name, atomic, is_shared) end
 --- Creates the context that TLS connections share (see src/include/zklua/tls.h), or returns nil and the reason.
 --- Options: server (true for the server side), verify ("required", "wanted", "unchecked"), ca, ca_password, cert, key,
 --- password, ciphers, min_version (12).

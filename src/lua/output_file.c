@@ -4,7 +4,7 @@
  * complete; its mode, owner, ACL and extended attributes are kept. Symbolic links are followed. A
  * file that a rename would change (hard links, an owner we cannot give, a mount point, a read-only
  * directory) is overwritten from the complete temporary file. Devices, fifos and /dev/fd/N are
- * written directly.
+ * written directly. A new file has mode 0600, or with `shared` follows the umask.
  *
  * With `atomic`, only a rename that keeps the owner is accepted. Other hard links then keep the
  * old content. */
@@ -180,8 +180,7 @@ static bool open_in_place(struct output *self)
 
 static bool open_regular(struct output *self, const struct stat *old)
 {
-    if (is_planted(self->target, old))
-        return open_temporary(self, self->target, old->st_mode & 0666);
+    if (is_planted(self->target, old)) return open_temporary(self, self->target, 0600);
     if (open_replacement(self)) {
         if (old->st_nlink == 1 && take_attributes(self, old)) return true;
         /* We may replace it, but neither write to it nor keep its owner. */
@@ -212,12 +211,12 @@ static bool open_atomic(struct output *self, const struct stat *old)
            refuse(self, "cannot keep its owner and group; run as that user and group, or as root");
 }
 
-static bool open_output(struct output *self, const char *name)
+static bool open_output(struct output *self, const char *name, mode_t new_mode)
 {
     struct stat found;
     if (name[0] == '\0') return fail(ENOENT);
     if (!beside("", name, self->target) || !follow(self->target, &found)) return false;
-    if (found.st_mode == 0) return open_temporary(self, self->target, 0666);
+    if (found.st_mode == 0) return open_temporary(self, self->target, new_mode);
     if (self->is_atomic) return open_atomic(self, &found);
     return S_ISREG(found.st_mode) ? open_regular(self, &found) : open_stream(self, &found);
 }
@@ -339,11 +338,12 @@ int zkl_output_file(lua_State *L)
     size_t size;
     const char *name = luaL_checklstring(L, 1, &size);
     bool is_atomic = lua_toboolean(L, 2);
+    mode_t new_mode = lua_toboolean(L, 3) ? 0666 : 0600;
     struct output *self = zkl_new_userdata(L, sizeof *self);
     *self = (struct output) { .file = -1, .in_place = -1, .is_atomic = is_atomic };
     luaL_getmetatable(L, class);
     lua_setmetatable(L, -2);
-    bool is_open = strlen(name) == size ? open_output(self, name) : fail(EINVAL);
+    bool is_open = strlen(name) == size ? open_output(self, name, new_mode) : fail(EINVAL);
     return is_open ? 1 : failure(L, self);
 }
 

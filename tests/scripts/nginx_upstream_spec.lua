@@ -80,6 +80,19 @@ describe("nginx_upstream.lua #once", function()
     answers(502)
   end)
 
+  it("keeps the mode of the file, and creates a private one", function()
+    assert(uv.fs_chmod(conf, tonumber("640", 8)))
+    register("a", "127.0.0.1", backends[1])
+    answers(backends[1])
+    assert.equal("640", ("%o"):format(uv.fs_stat(conf).mode % 512))
+    script:kill("sigkill")
+    script:finish()
+    assert(os.remove(conf))
+    script = follow(conf)
+    script:says("updated", "stderr")
+    assert.equal("600", ("%o"):format(uv.fs_stat(conf).mode % 512))
+  end)
+
   it("lets no name or data add anything to the file", function()
     for i, address in ipairs({ "1.2.3.4:80; }", "127.0.0.1\n", "127.0.0.1; include /x", "$host", "unix", "UNIX:/x",
       "::1]:80; #", "a b", '"a"', "" }) do

@@ -21,9 +21,10 @@ end
 ---@param name string
 ---@param bytes string
 ---@param atomic boolean|nil  as for core.output_file
+---@param is_shared boolean|nil  likewise
 ---@return true|nil, string|nil problem  with true: a warning
-function file.write(name, bytes, atomic)
-  local output, problem = core.output_file(name, atomic)
+function file.write(name, bytes, atomic, is_shared)
+  local output, problem = core.output_file(name, atomic, is_shared)
   local count
   if output then
     count, problem = output:write(bytes)

@@ -98,6 +98,20 @@ describe("watch --output #once", function()
     assert.equal("640 0\n", script("stat -c '%a %s' new"))
   end)
 
+  it("creates a private file if the node is restricted by then, and keeps the mode of an existing one", function()
+    assert(c:delete("/config") and c:add_auth("digest", "ann:secret"))
+    started[1] = program.start({ "sh", "-c", 'umask 022; exec "$0" -s "$1" watch --output new /config',
+      program.zklua(), shell.server }, { cwd = shell.folder,
+      env = { XDG_CONFIG_HOME = shell.folder, ZKLUA_AUTH = "digest:ann:secret" } })
+    started[1]:says("does not exist", "stderr")
+    assert(c:create("/config", "secret", { acl = { zk.acl.digest("ann", "secret"), zk.acl.world("w") } }))
+    started[1]:says("version 0 written")
+    assert.equal("600\n", script("stat -c %a new; chmod 640 new"))
+    assert(c:set("/config", "other"))
+    started[1]:says("version 1 written")
+    assert.equal("640\n", script("stat -c %a new"))
+  end)
+
   it("keeps the owner, or refuses the file #extra", function()
     capabilities.need(pending, "change_user", "chown")
     script("chown 4321:5678 etc/app.conf; chmod 666 etc/app.conf; chown 1234 etc; chmod 755 .")

@@ -6,7 +6,6 @@ local uv = require "luv"
 local M = {}
 
 local OPENER = "xdg-open"
-local ONLY_WE = 384 -- rw-------
 local KEPT = 60 -- seconds for the browser to read the file
 
 local FILE = [[<!doctype html>
@@ -34,7 +33,6 @@ function M.open(runtime, address, came)
       name = nil
     end
   end
-  uv.fs_chmod(name, ONLY_WE)
   local process
   process = uv.spawn(OPENER, { args = { name }, detached = true }, function()
     process:close()

@@ -25,7 +25,7 @@ Special files: a file that cannot be replaced, such as one with hard links, is o
 Devices and FIFOs are written directly. Symbolic links are followed, except another user's link in a
 world-writable directory.
 
-A new FILE follows the umask, not the nodes' ACLs: for restricted data, run `umask 077` first.]],
+A new FILE gets mode 0600. A file that the shell creates with > follows the umask.]],
 
   run = function(sh, args)
     return copying.between(sh, sh:path(args.path), "@" .. (args.file or "-"), {

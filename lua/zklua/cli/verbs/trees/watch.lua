@@ -161,8 +161,10 @@ unreadable. COMMAND runs when FILE's content changes, and is retried until it su
 .FILE.pending exists beside FILE.
 
 File attributes: links are followed, and extended attributes are kept. FILE is not replaced if its
-owner or mode cannot be kept, or if it is a mount point. A new FILE follows the umask, not the
-node's ACL.
+owner or mode cannot be kept, or if it is a mount point.
+
+File mode: a new FILE gets mode 0600, or follows the umask if the node's ACL lets `world` read. An
+existing FILE keeps its mode, even if the ACL changes. To choose its readers, create FILE first.
 
 Several watchers: if they share FILE, each runs its own COMMAND. Give them -i, or a watcher that
 restarts can miss a change.

@@ -1,12 +1,14 @@
 --- `watch --output FILE`: keeps a file equal to a node's data, and runs COMMAND after each replacement.
 ---
 --- A background task follows the node. The main task writes and runs COMMAND, so its retries need no server.
+local acl_text = require "zklua.client.acl_text"
 local advice = require "zklua.cli.shell.advice"
 local each_change = require "zklua.cli.verbs.hold.each_change"
 local hold = require "zklua.cli.verbs.hold.run"
 local home = require "zklua.cli.shell.home"
 local retry = require "zklua.contender.retry"
 local targets = require "zklua.cli.verbs.trees.watch.target"
+local uv = require "luv"
 
 local RETRY_FIRST, RETRY_MAX = 1, 60 -- seconds until a failed write or COMMAND is retried; the delay doubles
 local READ_RETRY = 1 -- seconds between attempts at the first read
@@ -58,6 +60,17 @@ function Output:follow()
   end)
 end
 
+---@param acl zklua.AclEntry[]
+---@return boolean
+local function is_world_readable(acl)
+  for _, entry in ipairs(acl) do
+    if entry.scheme == "world" and acl_text.perms(entry):find("r") then
+      return true
+    end
+  end
+  return false
+end
+
 --- Replaces the file if the node is readable and its data differs.
 ---@return string|nil failure
 function Output:write()
@@ -71,7 +84,14 @@ function Output:write()
   end
   local version = stat.version
   if not target:contains(data) then
-    local done, failure = target:replace(data)
+    local acl, now, code
+    if not uv.fs_stat(target.name) then -- the ACL decides the mode of a new file
+      acl, now, code = self.client:get_acl(self.path)
+      if code or now.mzxid ~= stat.mzxid then -- not the ACL of this data; the node's change causes the next attempt
+        return code and code ~= "NONODE" and advice(now) or nil
+      end
+    end
+    local done, failure = target:replace(data, acl and is_world_readable(acl))
     if not done then
       return failure
     elseif data == "" then

@@ -78,13 +78,14 @@ end
 
 --- Replaces the content. A failure changes nothing.
 ---@param data string
+---@param is_shared boolean|nil  a new file follows the umask, instead of getting mode 0600
 ---@return true|nil, string|nil message  with true: a warning
-function Target:replace(data)
+function Target:replace(data, is_shared)
   local problem = self.marker and create_marker(self)
   if problem then
     return cannot_write(self.name, problem)
   end
-  local done, reason = file.write(self.name, data, true)
+  local done, reason = file.write(self.name, data, true, is_shared)
   if not done then
     if self.marker and not self.is_pending then
       uv.fs_unlink(self.marker)
