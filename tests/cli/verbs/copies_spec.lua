@@ -122,6 +122,31 @@ describe("verbs that copy", function()
     assert.equal(kept, select(2, client:get("/b")).mzxid)
   end)
 
+  it("do not widen the ACL of an empty destination without --overwrite and a confirmation", function()
+    assert(desk:run("dump /app " .. FILE) and client:create("/private", "", { acl = "creator" }))
+    local private = client:get_acl("/private")
+    for _, line in ipairs({ "cp --yes /app", "cp --dry-run /app", "cp /app/mine", "load --yes " .. FILE,
+      "mirror --yes /app" }) do
+      assert.matches("^NODEEXISTS: the copy would widen the ACL of /private; use %-%-no%-acl",
+        (select(2, desk:run(line .. " /private"))))
+    end
+    assert.matches("use --yes to widen the ACL of /private", select(2, desk:run("cp -o /app /private")), 1, true)
+    local acl, stat = client:get_acl("/private")
+    assert.same({ private, 0 }, { acl, stat.cversion })
+    assert(desk:run("cp --no-acl /app/a /private"))
+    assert.same(private, (client:get_acl("/private")))
+    assert(client:create("/other", "", { acl = "creator" }) and desk:run("cp -o --yes /app /other"))
+    assert.same(client:get_acl("/app"), (client:get_acl("/other")))
+  end)
+
+  it("narrow the ACL of an empty destination, and name a deeper one that they would widen", function()
+    assert(client:ensure("/open") and desk:run("cp /app/mine /open"))
+    assert.same(client:get_acl("/app/mine"), (client:get_acl("/open")))
+    assert(desk:run("cp /app /b") and client:set_acl("/b/a/b", "creator"))
+    assert.matches("1 changed; this widens ACLs, starting with that of /b/a/b$",
+      (select(2, desk:run("mirror /app /b"))))
+  end)
+
   it("leave out what may not be read, when told", function()
     assert(client:create("/app/a/closed/below", "", { parents = true }))
     assert(client:set_acl("/app/a/closed", { { perms = "a", scheme = "world", id = "anyone" } }))

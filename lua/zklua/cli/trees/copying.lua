@@ -94,9 +94,44 @@ local function count_on(self, path, sequence)
   return true
 end
 
+-- Whether the ACL `new` gives an identity a permission that `old` does not.
+local function allows_more(new, old)
+  for _, entry in ipairs(acl_text.decode(new)) do
+    local more = entry.perms
+    for _, other in ipairs(acl_text.decode(old)) do
+      if other.scheme == "world" or other.scheme == entry.scheme and other.id == entry.id then
+        more = more:gsub("[ " .. other.perms .. "]", "")
+      end
+    end
+    if more ~= "" then
+      return true
+    end
+  end
+  return false
+end
+
+-- Notes a node whose ACL the copy widens. An empty destination is its first node, so nothing has been written yet.
+local function widen(self, path)
+  self.widened = self.widened or ("; this widens ACLs, starting with that of %s"):format(path)
+  if self.blank and not self.overwrite then
+    return nil, ("NODEEXISTS: the copy would widen the ACL of %s; use --no-acl to keep that ACL, or "
+      .. "%s to replace it"):format(path, self.mirror and "`cp --overwrite`" or "--overwrite"), "NODEEXISTS"
+  elseif self.blank and self.writer then
+    return self.sh:confirm("widen the ACL of " .. path)
+  end
+  return true
+end
+
 local function bring(self, new, old)
   local writer, path = self.writer, new.path
   local data = not new.null and new.data or nil
+  local same_acl = not (old and self.reads.acl) or self.missing or new.acl == old.acl
+  if not same_acl and allows_more(new.acl, old.acl) then
+    local ok, message, code = widen(self, self.to:at(path))
+    if not ok then
+      return nil, message, code
+    end
+  end
   local sequence = new.sequence or new.cversion and self.from:shows_counters() and dump.sequence(new) or nil
   if writer then
     local ok, message, code = count_on(self, path, sequence)
@@ -119,7 +154,6 @@ local function bring(self, new, old)
     return true
   end
   local same_data = side_by_side.same_data(new, old)
-  local same_acl = not self.reads.acl or self.missing or new.acl == old.acl
   if same_data and same_acl then
     return true
   elseif self.missing then
@@ -253,7 +287,7 @@ local function onto_servers(sh, from, to, options)
   local self = setmetatable({
     sh = sh, from = from, to = to, view = to.client:at(to.path), -- in which paths are as in the streams
     mirror = options.mirror, missing = options.missing, kind = options.kind, tell = options.tell or nowhere,
-    there = state ~= "absent",
+    there = state ~= "absent", blank = blank, overwrite = options.overwrite,
     total = from:count(), reads = reads(options),
   }, Copy)
   if not (blank and state ~= "root has data" or options.mirror or options.overwrite or options.missing) then
@@ -266,7 +300,7 @@ local function onto_servers(sh, from, to, options)
     if not ok then
       return nil, message, why
     end
-    local what = ("copy %s to %s: %s"):format(from.word, to.word, summary(self.count))
+    local what = ("copy %s to %s: %s%s"):format(from.word, to.word, summary(self.count), self.widened or "")
     if sh:only_says(what, self.count.created + self.count.changed + self.count.deleted == 0) then
       return self.count
     elseif not blank and self.count.changed + self.count.deleted > 0 then

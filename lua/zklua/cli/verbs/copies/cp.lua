@@ -23,19 +23,20 @@ cp zk1:2181,zk2:2181/app @app.jsonl   to a file, like `dump`
 
 Data and ACLs are copied, ephemeral nodes only to a file. Container and TTL nodes become persistent.
 
-Without --overwrite, a destination with data or children is an error. An empty one is overwritten
-without confirmation, including its ACL.
+Without --overwrite, a destination with data or children is an error. So is an empty one whose ACL
+the copy would widen, by giving anyone a new permission; --no-acl keeps that ACL. Any other empty
+destination is overwritten without confirmation, including its ACL.
 
 The same credentials are used on both sides.
 
-A new dump file follows the umask, not the nodes' ACLs.
+A new dump file gets mode 0600.
 
 A restricted node has an extra ACL entry for your identity while its children or its data are written.
 Without authentication, that entry lets any client on your host change the node and its ACL; before
 ZooKeeper 3.7, any client at all. If the process is killed, run it again with --overwrite and --auth.
 
-Before --overwrite changes nodes, the command shows the counts and asks. Without a terminal, --yes
-is required. --dry-run prints the counts, unless TO is a file.]],
+Before --overwrite changes nodes, the command shows the counts and the first ACL that it would widen,
+and asks. Without a terminal, --yes is required. --dry-run prints the same, unless TO is a file.]],
 
   run = function(sh, args)
     return copying.between(sh, args.from, args.to, {

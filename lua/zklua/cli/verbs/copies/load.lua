@@ -17,7 +17,8 @@ load app.jsonl             load to the original path
 load app.jsonl /copy       load to another path
 load --dry-run app.jsonl   read the whole file and write nothing
 
-Without --overwrite, a destination with data or children is an error, also with --dry-run.
+Without --overwrite, a destination with data or children is an error, also with --dry-run. So is an
+empty one whose ACL the dump would widen; --no-acl keeps that ACL.
 
 Ephemeral nodes are skipped. Later sequential children get higher numbers than those in the dump.
 The exceptions are numbers above a million, which cause a warning, and a `once` job with over 1,000

@@ -17,7 +17,9 @@ mirror --dry-run zk1:2181/app /app   count the nodes that would be created, chan
 mirror --yes zk1:2181/app /app       apply the changes, writing only what differs
 
 This is like `cp --overwrite`, but it also deletes nodes that exist only in TO; `diff` lists them.
-Ephemeral nodes and their ancestors are kept. The exit status is 1 if -u skipped anything.]],
+Ephemeral nodes and their ancestors are kept. The exit status is 1 if -u skipped anything.
+
+An empty TO whose ACL the copy would widen is an error, even with --yes; --no-acl keeps that ACL.]],
 
   run = function(sh, args)
     if args.to:sub(1, 1) == "@" then
