@@ -22,7 +22,7 @@ elseif leader.fallback then
   print(leader.id .. " leads (fallback: ZooKeeper is unreachable)")
 else
   for place, candidate in ipairs(assert(election:candidates())) do
-    print(place == 1 and "leads:" or "waits:", candidate.id)
+    print(place == 1 and "leads:" or "waits:", candidate.id or "(no permission)")
   end
 end
 c:close()

@@ -14,7 +14,7 @@ assert(c:ensure("/demo/last-turn"))
 
 for turn = 1, turns do
   for place, contender in ipairs(assert(lock:contenders())) do
-    print(place == 1 and "  holder:" or "  waiting:", contender.id)
+    print(place == 1 and "  holder:" or "  waiting:", contender.id or "(no permission)")
   end
 
   local ok, message = lock:with(function(held)

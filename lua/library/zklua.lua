@@ -3073,8 +3073,9 @@ function CacheChanges:close() end
 ---
 --- #### Unreadable nodes
 ---
---- A holder or waiter that the client may not read has the `code` NOAUTH. If the call meets unreadable nodes that
---- belong to no finding, the returned list has a field `unreadable` with their paths.
+--- A holder or waiter that the client may not read has `unreadable = true`, the `code` NOAUTH, and its node's name as
+--- its `id`. If the call meets unreadable nodes that belong to no finding, the returned list has a field `unreadable`
+--- with their paths.
 ---@param path string  the path to inspect
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return zklua.Finding[]|nil things  the findings; empty if there are none
@@ -3843,6 +3844,7 @@ function Lock:revoke(options) end
 ---@field host string|nil
 ---@field session string|nil  ID ("0x...") of the session that owns its node. A static election reports none.
 ---@field fallback true|nil  true if the leader is unknown and this is the election's `fallback`; only `id` is then set
+---@field unreadable true|nil  true in a list if the client may not read the node; only `path` is then set
 
 --- A *dialect*: the naming scheme of a recipe's nodes, for sharing a path with another client library. For your own
 --- scheme, give the prefix before the sequence number: `{ prefix = "sub" }` matches nodes such as `sub0000000007`.
@@ -4325,7 +4327,7 @@ function Election:resign() end
 --- end
 --- ```
 ---
---- Errors: NONODE (no candidate has this ID), FOREIGN, NOAUTH.
+--- Errors: NONODE (no candidate has this ID), FOREIGN, NOAUTH (also if the client may not read a candidate).
 ---
 --- #### How an appointment takes effect
 ---
@@ -5524,7 +5526,11 @@ function Member:close() end
 ---
 --- #### Which nodes are members
 ---
---- Each ephemeral child of `path` is a member. Other children, and children that the client may not read, are left out.
+--- Each ephemeral child of `path` is a member. Other children are left out.
+---
+--- `group:members` lists a child that the client may not read with `unreadable = true`, although it cannot tell whether
+--- that child is ephemeral. `group:changes` and `group:wait` leave it out and log a warning, because programs act on
+--- their lists.
 ---
 --- A program that dies stays listed until its session ends. A program that loses its session rejoins with its next one.
 --- See "Recreating the node" under `c:member`.
@@ -5561,7 +5567,8 @@ function MemberGroup:join(name, data, options) end
 ---@return zklua.Code|nil code  error code
 function MemberGroup:members(options) end
 
---- Returns a stream of member lists, each as `group:members` returns it. The current list comes first, and a new one
+--- Returns a stream of member lists, each as `group:members` returns it, but without unreadable members.
+--- The current list comes first, and a new one
 --- after members have joined, left or changed their data. Intermediate lists can be skipped, but the latest one never
 --- is. So a member that joins and leaves quickly may not appear at all.
 ---
@@ -5599,6 +5606,7 @@ function MemberGroup:wait(count, options) end
 --- when the member's node was last created, in seconds since 1970 on the server's clock. Rejoining after a session
 --- expiry resets it
 ---@field since number
+---@field unreadable true|nil  the client may not read the node; only `name` and `path` are then set
 
 -- Run once per period --------------------------------------------------------------------------
 
@@ -5788,6 +5796,7 @@ function Once:runs(options) end
 ---@field state "running"|"ok"|"failed"  status of the run
 ---@field reason string|nil  why the run failed
 ---@field path string  path of the node that records the run
+---@field unreadable true|nil  the client may not read the record; only `path` is then set
 
 -- Service discovery ----------------------------------------------------------------------------
 
@@ -5889,7 +5898,8 @@ function Discovery:register(service, instance, options) end
 function Discovery:services(options) end
 
 --- Lists the instances of a service, including *drained* ones and those that have failed. The list is empty for an
---- unknown service.
+--- unknown service. An instance that the client may not read cannot be used: it is left out, with a warning in the log.
+--- `c:inspect` and `zklua services` show it.
 ---
 --- ```lua
 --- local services = c:discovery("/services")
@@ -6090,8 +6100,8 @@ function Instance:fail() end
 ---@class zklua.SettingsOptions
 --- validates, and can convert, a version before it is published or delivered. See "Validation".
 ---@field check (fun(data: string): any)|nil
---- local file in which `each` keeps the last valid version, for starting while ZooKeeper is unreachable. The umask,
---- not the node's ACL, decides who can read a new file. See "The fallback file" under `settings:each`.
+--- local file in which `each` keeps the last valid version, for starting while ZooKeeper is unreachable. A new
+--- file gets mode 0600. See "The fallback file" under `settings:each`.
 ---@field file string|nil
 
 --- Returns a versioned configuration value that many programs can subscribe to. The value is simply the node's data, so

@@ -73,6 +73,9 @@ end)
 
 --- { id =, host =, since = } of who stands in line; the host where the id does not say it.
 readable.contender = printed(function(contender)
+  if contender.unreadable then
+    return readable.words(tostring(contender.path)) .. " (no permission)"
+  end
   local id, host, since = readable.words(tostring(contender.id)), contender.host, contender.since
   if type(host) == "string" and not id:find(host, 1, true) then
     id = id .. " on " .. readable.words(host)

@@ -280,7 +280,7 @@ function M.attach(Client)
   --- may not be read, are passed over, and those of which it makes nothing.
   ---@param names string[]|nil  nil: of all that there are
   ---@param options { deadline: number }
-  ---@param on_denied fun(path: string)|nil  called for each child that the client may not read
+  ---@param on_denied (fun(path: string): table|nil)|nil  as `describe`, for each child that the client may not read
   ---@return table[]|nil, string|nil message, string|nil code
   function Client:read_children(parent, names, options, describe, on_denied)
     local found = {}
@@ -303,7 +303,7 @@ function M.attach(Client)
       for i, result in ipairs(results) do
         found[#found + 1] = result.data and describe(wanted[i][2], result.data, result.stat) or nil
         if on_denied and result.code == "NOAUTH" then
-          on_denied(wanted[i][2])
+          found[#found + 1] = on_denied(wanted[i][2])
         end
       end
     end

@@ -113,7 +113,10 @@ end
 local function listed(node, code, names)
   local self = node.sweep
   self.lists = self.lists - 1
-  if code and code ~= "NONODE" then
+  if code == "NOAUTH" then -- it stays, with its ancestors, and the others are deleted
+    self.denied = self.denied or { self.pipeline:failed(code, "children", node.path) }
+    return
+  elseif code and code ~= "NONODE" then
     return fail(self, code, "children", node.path)
   end
   node.left = names and #names or 0
@@ -173,8 +176,9 @@ local function delete_below(client, path, call, options)
       return nil, self.has_written and errors.with_uncertainty(message) or message, code
     end
   end
-  if self.failure then
-    return nil, self.failure[2], self.failure[3]
+  local failure = self.failure or self.denied
+  if failure then
+    return nil, failure[2], failure[3]
   end
   return true
 end

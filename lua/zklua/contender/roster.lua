@@ -63,7 +63,9 @@ function roster.contenders(line, deadline)
   for i, entry in ipairs(entries) do
     names[i] = entry.name
   end
-  return line.client:read_children(line.path, names, { deadline = deadline }, contender)
+  return line.client:read_children(line.path, names, { deadline = deadline }, contender, function(path)
+    return readable.contender({ path = path, unreadable = true })
+  end)
 end
 
 -- Whether the line is empty. If so, `watch` is set when a contender arrives.

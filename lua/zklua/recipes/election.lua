@@ -190,7 +190,7 @@ end
 function Election:candidates(options)
   local seats, deadline = self._seats, self._client:deadline(options)
   local list, message, code = seats:contenders(deadline)
-  if not (list and list[1] and seats.may_lead) then
+  if not (list and list[1] and seats.may_lead) or list[1].unreadable then
     return list, message, code
   end
   local leader

@@ -36,6 +36,10 @@ local function describe(path, data, stat)
     and { name = paths.name(path), data = data, path = path, since = stat.ctime / 1000 }
 end
 
+local function unreadable(path)
+  return { name = paths.name(path), path = path, unreadable = true }
+end
+
 --- Becomes a member, for as long as what it returns is not closed: see member.lua.
 ---@return zklua.Member|nil, string|nil message, string|nil code
 function MemberGroup:join(name, data, options)
@@ -46,8 +50,8 @@ end
 ---@return zklua.GroupMember[]|nil, string|nil message, string|nil code
 function MemberGroup:members(options)
   local client = self._client
-  local list, message, code =
-    retry.on_each(client, client.read_children, client, self._path, nil, client:limits(options), describe)
+  local list, message, code = retry.on_each(client, client.read_children, client, self._path, nil,
+    client:limits(options), describe, unreadable)
   return list and readable.record(list), message, code
 end
 

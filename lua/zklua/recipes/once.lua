@@ -381,7 +381,7 @@ function Once:runs(options)
   if not history then
     return nil, message, code
   end
-  return history.runs
+  return records.listing(history)
 end
 
 function Once:__tostring()

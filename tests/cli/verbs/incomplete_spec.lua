@@ -61,7 +61,7 @@ describe("a server whose four-letter commands fail #once", function()
     server:stop()
   end)
 
-  it("lists members below an unreadable child of a group, and only warns about that child", function()
+  it("lists members below an unreadable child of a group, and fails for that child", function()
     alter = {}
     local owner = assert(zk.connect(server.connect_string))
     finally(function()
@@ -73,8 +73,9 @@ describe("a server whose four-letter commands fail #once", function()
       assert(owner:create(path, "", { ephemeral = true, parents = true }))
     end
     assert(owner:set_acl("/app/secret", { zk.acl.world("cda") }))
-    assert.matches("\n/app/secret/workers/w2 ", assert(desk:run("members /app")))
-    assert.matches("^NOAUTH: .* /app/secret", desk.said)
+    local _, message, _, out = desk:run("members /app")
+    assert.matches("\n/app/secret/workers/w2 ", out)
+    assert.matches("^NOAUTH: .* /app/secret", message)
   end)
 
   for name, change in pairs({
@@ -123,6 +124,73 @@ describe("du", function()
     local _, _, code, out = desk:run("du -s /shut /open /shut")
     assert.equal("NOAUTH", code)
     assert.matches("^ +3 +1 +3 +/open\n$", out)
+  end)
+end)
+
+describe("an unreadable entry", function()
+  local desk, client
+
+  -- Returns the output of a command that must fail with NOAUTH.
+  local function denied(line)
+    local _, _, code, out = desk:run(line)
+    assert.equal("NOAUTH", code, line)
+    return out
+  end
+
+  before_each(function()
+    desk = desks.new({ connect = { servers = "memory:" } }) -- `once` requires a named server
+    client = desk.client
+    assert(client:ensure("/t/a/x") and client:ensure("/t/m/k") and client:ensure("/t/z/y"))
+    assert(client:set_acl("/t/m", SECRET))
+  end)
+
+  it("is marked by `tree` and `ls -R`", function()
+    assert.equal("/t\n  a\n    x\n  m (no permission)\n  z\n    y\n", denied("tree /t"))
+    assert.matches('{"depth":1,"path":"/t/m","unreadable":true}', denied("tree --json /t"), 1, true)
+    assert.matches('{"path":"/t/m","unreadable":true}', denied("ls -R --json /t"), 1, true)
+  end)
+
+  it("does not keep `ls -R -w`, a wildcard or `deleteall` from the others", function()
+    assert.matches("/t/z/y\n$", denied("ls -R -w /t"))
+    assert.matches("/t/a/x\n.* /t/z/y\n$", denied("getAcl /t/*/*"))
+    denied("delete --if-exists /t/*/k*")
+    denied("deleteall --yes /t")
+    assert.same({ "m" }, (client:children("/t")))
+  end)
+
+  it("makes `deleteall /` fail, although later nodes are deleted", function()
+    assert(client:set_acl("/t", SECRET) and client:create("/z"))
+    denied("deleteall --yes /")
+    assert.is_false((client:exists("/z")))
+  end)
+
+  it("is marked among holders and members", function()
+    assert(client:lock("/l"):acquire())
+    local held = assert(client:lock("/l"):contenders())[1]
+    assert(client:group("/g"):join("ann") and client:group("/g"):join("bob"))
+    assert(client:set_acl(held.path, SECRET) and client:set_acl("/g/ann", SECRET))
+    assert.matches("^/l .* %(no read permission%)\n$", denied("locks /l"))
+    assert.matches("^/g/ann +ann %(no read permission%)\n/g/bob ", denied("members /g"))
+    assert.is_true(json.decode(denied("members --json /g")).holders[1].unreadable)
+  end)
+
+  it("fails `queues` if it hides a count, but not if it is an item", function()
+    assert(client:set_acl(assert(client:queue("/q"):put("x")), SECRET))
+    assert.matches("1 item +oldest %(no permission%)", assert(desk:run("queues /q")))
+    assert.equal(1, json.decode(assert(desk:run("queues --json /q"))).ready)
+    assert(client:set_acl("/q-failed", SECRET, { create = true }))
+    assert.is_true(json.decode(denied("queues --json /q")).unreadable)
+  end)
+
+  it("is marked among the runs of a job, whose state is then unknown", function()
+    local job = client:once("/j/job", { id = "ann" })
+    job:run(function() return nil, "failed" end)
+    assert(job:run(function() end))
+    local path = assert(job:runs())[2].path
+    assert(client:set_acl(path, SECRET))
+    assert.same({ path = path, unreadable = true }, assert(job:runs())[2])
+    assert.matches("^ann .*failed\n/j/job/runs/%S+  %(no permission%)\n$", denied("once --status /j/job"))
+    assert.equal("/j/job  (no permission)\n", denied("once --list /j"))
   end)
 end)
 

@@ -59,7 +59,7 @@ describe("verbs for trees", function()
   it("tell what is wrong, and go on", function()
     make({ { "/a", "" }, { "/a/secret", "x", { acl = { perms = "w", scheme = "world", id = "anyone" } } } })
     for _, case in ipairs({
-      { "tree /none /a", "NOAUTH", "/a\n" },
+      { "tree /none /a", "NOAUTH", "/a\n  secret (no permission)\n" },
       { "grep x /a", "NOAUTH", "" },
       { "find --newer soon /a", "USAGE", "" },
       { "wait -g -v x /a", "USAGE", "" },

@@ -174,6 +174,25 @@ describe("with an unreadable node,", function()
     assert.equal("new", assert(services:pick("mail")).id)
   end))
 
+  it("the lists of contenders and members mark it", scene(function(_, owner, user)
+    local function hide(parent)
+      local path = parent .. "/" .. assert(owner:children(parent))[1]
+      assert(owner:set_acl(path, "creator"))
+      return { { path = path, unreadable = true } }
+    end
+    assert(owner:lock("/l"):acquire() and owner:election("/e"):latch())
+    assert(owner:semaphore("/s", { permits = 2 }):acquire())
+    assert.same(hide("/l"), (user:lock("/l"):contenders()))
+    assert.matches("^/l/.* %(no permission%)$", tostring(user:lock("/l"):contenders()[1]))
+    assert.same(hide("/e"), (user:election("/e"):candidates()))
+    assert.equal("NOAUTH", select(3, user:election("/e"):appoint("any")))
+    local permits = hide("/s/leases")
+    assert(user:semaphore("/s", { permits = 2 }):acquire())
+    assert.same(permits[1], user:semaphore("/s", { permits = 2 }):contenders()[2])
+    assert(owner:group("/g"):join("ann") and owner:set_acl("/g/ann", "creator"))
+    assert.same({ { name = "ann", path = "/g/ann", unreadable = true } }, (user:group("/g"):members()))
+  end))
+
   it("a group is followed", scene(function(_, owner, user)
     assert(owner:ensure("/g") and owner:create("/g/private", "", { acl = "creator", ephemeral = true }))
     local changes = user:group("/g"):changes()

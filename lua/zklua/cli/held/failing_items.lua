@@ -59,7 +59,8 @@ return function(place, thing)
     local stat = node.data and client:exists(path, limit)
     local failure = stat and failures.parse(node, stat.czxid)
     shown[#shown + 1] = (failure or node.code == "NOAUTH") and { path = path, attempts = failure and failure.count,
-      reason = failure and failure.reason ~= "" and failure.reason or nil } or nil
+      reason = failure and failure.reason ~= "" and failure.reason or nil,
+      unreadable = node.code == "NOAUTH" or nil } or nil
   end
   thing.failing, thing.failing_items = #names - #reads + #shown, shown
   return not code or nil, message, code

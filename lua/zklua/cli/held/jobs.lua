@@ -33,7 +33,10 @@ function M.summary(client, path)
   if not history then
     return nil, message, code
   end
-  local runs = history.runs
+  local runs, newest = history.runs, table.remove(records.listing(history))
+  if newest and newest.unreadable then
+    return client.connection:failed("NOAUTH", nil, "get", newest.path)
+  end
   local is_job = false -- another program's nodes may have the same names
   for _, run in ipairs(runs) do
     is_job = is_job or STATES[run.state] and (run.id ~= "" or run.state ~= "failed" or run.reason ~= nil)

@@ -133,7 +133,7 @@ end
 -- Reads the consumers of a queue: the claims, and one entry for each session that has only tickets or worker nodes.
 ---@param client zklua.Client
 ---@param parent string  of the claims
----@return { holders: zklua.Found[], idle: zklua.Found[] }|nil, string|nil message, string|nil code
+---@return { holders: zklua.Found[], idle: zklua.Found[], unreadable: true? }|nil, string? message, string? code
 local function read_consumers(client, parent)
   local names, message, code = client:children(parent)
   if not names and code ~= "NONODE" then
@@ -141,11 +141,11 @@ local function read_consumers(client, parent)
   end
   names = names or {}
   table.sort(names, function(a, b) return a > b end) -- worker nodes last: without its claim, a busy one would seem idle
-  local nodes
+  local nodes, unreadable
   nodes, message, code = client:read_children(parent, { unpack(names, 1, math.min(#names, CONSUMERS_MAX)) },
     { deadline = client:deadline() }, function(path, data, stat)
       return stat.ephemeral_owner and roster.contender(path, readable_id(data), stat)
-    end)
+    end, function() unreadable = true end)
   if not nodes then
     return nil, message, code
   end
@@ -166,7 +166,7 @@ local function read_consumers(client, parent)
       idle[#idle + 1], one.id = one, one.id ~= "" and one.id or "session " .. one.session
     end
   end
-  return { holders = holders, idle = idle }
+  return { holders = holders, idle = idle, unreadable = unreadable }
 end
 
 --- For a search: returns the path of the queue that a node beside it suggests, or nil.
@@ -233,7 +233,7 @@ local function count(client, thing, dialect)
     thing.kind, thing.by, thing.holders = "queue", IS_DIALECT[dialect] and dialect or nil, consumers.holders
     thing.unread = counts.ready + counts.delayed
   end
-  thing.idle = consumers.idle
+  thing.idle, thing.unreadable = consumers.idle, consumers.unreadable
   message, code = select(2, failing_items(place, thing))
   if code and not INACCESSIBLE[code] then
     return nil, message, code
@@ -259,7 +259,8 @@ local function mark_dead_letters(client, thing)
   return dead and false, message, code
 end
 
---- Completes the result of look.lua, which are the last three arguments. A count that an ACL hides is left out.
+--- Completes the result of look.lua, which are the last three arguments. A count or a worker that an ACL hides is left
+--- out, and the finding gets `unreadable`.
 --- The list gets the fields `next_due` and `dead_version`; for a queue that `c:inspect` has missed, also `inferred`,
 --- which is its finding, and `search_below`.
 ---@param client zklua.Client
@@ -276,7 +277,7 @@ function M.complete(client, path, things, message, code)
   if not dead and not INACCESSIBLE[reason] then
     return nil, why, reason
   end
-  local all, dialects, too_large = things or {}, {}, nil
+  local all, dialects, too_large, is_dead_hidden = things or {}, {}, nil, reason == "NOAUTH"
   for _, thing in ipairs(all) do
     if thing.kind == "queue" then
       dialects[thing] = IS_DIALECT[thing.by] and thing.by or false
@@ -310,6 +311,7 @@ function M.complete(client, path, things, message, code)
       if not letters and due == nil and not INACCESSIBLE[reason] then
         return nil, why, reason
       end
+      thing.unreadable = thing.unreadable or reason == "NOAUTH" or is_dead_hidden or nil
       all.dead_version = letters and letters.version or all.dead_version
       all.next_due = due and math.min(due, all.next_due or due) or all.next_due
     end

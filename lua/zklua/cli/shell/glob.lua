@@ -16,11 +16,13 @@ function M.escape(path)
 end
 
 -- Returns the children of `parents` that `matches` accepts; or nil, message, code.
-local function children_of(client, parents, matches)
+local function children_of(client, parents, matches, on_denied)
   local found = {}
   for _, parent in ipairs(parents) do
     local names, message, code = client:children(parent)
-    if not names and code ~= "NONODE" then
+    if code == "NOAUTH" then
+      on_denied(message, code)
+    elseif not names and code ~= "NONODE" then
       return nil, message, code
     end
     for _, name in ipairs(names or {}) do
@@ -48,8 +50,9 @@ end
 ---@param client zklua.Client
 ---@param pattern string  absolute
 ---@param literal string|nil  a path that takes precedence if the pattern has wildcards and this node exists
+---@param on_denied fun(message: string, code: string)  called for each node whose children may not be listed
 ---@return string[]|nil, string|nil, string|nil
-function M.expand(client, pattern, literal)
+function M.expand(client, pattern, literal, on_denied)
   local found, has_wildcards, is_listed = { "/" }, false, true
   for _, part in ipairs(paths.split(pattern)) do
     local name = not part:find(SPECIAL) and part or wildcard.literal(part)
@@ -62,7 +65,7 @@ function M.expand(client, pattern, literal)
       if not exact or exact[1] then
         return exact, message, code
       end
-      found, message, code = children_of(client, found, wildcard.matcher(part))
+      found, message, code = children_of(client, found, wildcard.matcher(part), on_denied)
       if not found then
         return nil, message, code
       end

@@ -226,12 +226,12 @@ end
 
 -- Returns the paths that a word matches; or nil, message, code. The current path is never a pattern. A node with
 -- exactly the typed name takes precedence, unless the word escapes a wildcard.
-local function expand(self, client, word)
+local function expand(self, client, word, on_denied)
   if self.exact or not word:find("[*?[]") then
     return { self:path(word) }
   end
   local literal = not word:find("\\[*?[]") and self:path(word) or nil
-  return globs.expand(client, resolve(globs.escape(self.cwd), word), literal)
+  return globs.expand(client, resolve(globs.escape(self.cwd), word), literal, on_denied)
 end
 
 --- Calls visit(client, path) for each node that the words mean, wildcards included, and emits the
@@ -251,8 +251,12 @@ function Shell:each(list, visit)
     message, code = advice(why, self._typed), reason
   end
   for _, word in ipairs(list) do
-    local found, why, reason = expand(self, client, word)
-    if not found and not (reason == "NONODE" and self.args.if_exists) then
+    local is_denied = false
+    local found, why, reason = expand(self, client, word, function(...)
+      is_denied = true
+      fail(...)
+    end)
+    if not found and not (reason == "NONODE" and (self.args.if_exists or is_denied)) then
       fail(why, reason)
     end
     for _, path in ipairs(found or {}) do

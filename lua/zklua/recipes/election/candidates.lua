@@ -92,6 +92,9 @@ local function appoint(line, id, deadline)
   local list, message, code = line:contenders(deadline)
   local at
   for i, candidate in ipairs(list or {}) do
+    if candidate.unreadable then
+      return line.client.connection:failed("NOAUTH", nil, "appoint", candidate.path)
+    end
     at = at or candidate.id == id and i
   end
   if not list or at == 1 then

@@ -136,7 +136,7 @@ function Look:describe(layout, path, name)
     return nil
   end
   if node.code then
-    return { id = name, path = path, code = node.code }
+    return { id = name, path = path, code = node.code, unreadable = node.code == "NOAUTH" or nil }
   end
   local one = roster.contender(path, node.data, node.stat)
   if layout.read then

@@ -17,6 +17,8 @@ local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 local node_text = require "zklua.base.node_text"
 
+local unpack = require("zklua.base.compat").unpack
+
 local KEPT = 20 -- runs that are always remembered
 local STARTS = "zklua-starts"
 local AHEAD_MIN = 300 -- seconds; a start that is less far in the future is taken for the usual difference of clocks
@@ -51,6 +53,7 @@ M.TRIES_MAX = 1000
 ---@field restored table<zklua.OnceRun, true>  the runs that were copied into the job after a later run
 ---@field settings zklua.once.Settings|nil  the stored settings
 ---@field called number|nil  the stored time of the last call, in seconds since 1970
+---@field unreadable zklua.OnceRun[]  the records that the client may not read, which are not in `runs`
 
 -- Returns the part of a run's ID that distinguishes it from other runs that have had its name.
 ---@param id string
@@ -140,7 +143,7 @@ function M.read(client, path, options)
     wanted[i + 2] = "runs/" .. name
   end
   local starts, starts_zxid, births, originals, ranks = {}, 0, {}, {}, {}
-  local settings, called
+  local settings, called, unreadable = nil, nil, {}
   local runs, why, reason = client:read_children(path, wanted, options or {}, function(node, data, stat)
     if node == starts_path then
       starts, starts_zxid = parse_starts(data, stat)
@@ -153,6 +156,8 @@ function M.read(client, path, options)
     local run, is_copy = parse(node, data, stat, (stat.version == 0 or stat.czxid <= starts_zxid) and starts or {})
     births[run], originals[run] = stat.czxid, not is_copy and stat or nil
     return run
+  end, function(node)
+    unreadable[#unreadable + 1] = paths.parent(node) == folder and { path = node, unreadable = true } or nil
   end)
   if not runs then
     return nil, why, reason
@@ -178,7 +183,23 @@ function M.read(client, path, options)
   table.sort(runs, function(a, b)
     return ranks[a] < ranks[b] or ranks[a] == ranks[b] and births[a] < births[b]
   end)
-  return { runs = runs, originals = originals, restored = restored, settings = settings, called = called }
+  return { runs = runs, originals = originals, restored = restored, settings = settings, called = called,
+    unreadable = unreadable }
+end
+
+--- Returns the runs together with the records that the client may not read, which are placed by their numbers.
+---@param history zklua.once.History
+---@return zklua.OnceRun[]
+function M.listing(history)
+  local list = { unpack(history.runs) }
+  for _, one in ipairs(history.unreadable) do
+    local position = #list
+    while position > 0 and list[position].path:sub(-10) > one.path:sub(-10) do
+      position = position - 1
+    end
+    table.insert(list, position + 1, one)
+  end
+  return list
 end
 
 --- Returns the path of the node that stores the starts.

@@ -2,7 +2,6 @@
 --- from one address, so a scheduler's calls behind a hung run would block all other jobs of the host.
 ---
 --- A call gives up only if others of its host are ahead of it, which can take over. Calls that came together all wait.
-local readable = require "zklua.base.readable"
 
 local REVIEW = 1 -- seconds that a call waits before it reads the wait queue, so that a short wait costs no request
 local FEW, FEW_AGE = 3, 60 -- calls that are enough if the first came so many seconds, or a period, before this one
@@ -27,7 +26,7 @@ local function ahead_of(contenders, path, any_host)
       local seen, count, since = { [own.session] = true }, 0, own.since
       for i = 2, position - 1 do
         local other = contenders[i]
-        if not seen[other.session] and (any_host or host_of(other.id) == host_of(own.id)) then
+        if other.session and not seen[other.session] and (any_host or host_of(other.id) == host_of(own.id)) then
           seen[other.session], count, since = true, count + 1, math.min(since, other.since)
         end
       end
@@ -57,10 +56,9 @@ function M.limit(client, lock, path, every)
       local all, oldest = ahead_of(contenders, place.node.path, true)
       local is_full = count >= (every and FEW or MANY) and age >= math.min(every or FEW_AGE, FEW_AGE)
       if is_full or every and all >= MANY and oldest >= every then
-        return nil, ("BUSY: %s is held by %s since %s, and %d calls%s are already waiting for it, so this "
+        return nil, ("BUSY: %s is held by %s, and %d calls%s are already waiting for it, so this "
           .. "one gives up; if the run hangs, stop it and give the job a timeout"):format(path,
-          readable.words(contenders[1].id), readable.time(contenders[1].since * 1000), is_full and count or all,
-          is_full and " from this host" or ""), "BUSY"
+          tostring(contenders[1]), is_full and count or all, is_full and " from this host" or ""), "BUSY"
       end
       place.review_at = contenders[1] and math.huge or runtime:now() + REVIEW
     end

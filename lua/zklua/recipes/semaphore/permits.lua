@@ -169,7 +169,7 @@ function Permits:contenders(deadline)
     return nil, message, code
   end
   table.sort(held, function(a, b)
-    return a.token < b.token
+    return (a.token or math.huge) < (b.token or math.huge)
   end)
   local waiting
   waiting, message, code = self._line:contenders(deadline)

@@ -6,6 +6,7 @@ local paths = require "zklua.base.path"
 local revocation = require "zklua.contender.revocation"
 local visible = require "zklua.cli.display.visible"
 
+local UNREADABLE = "NOAUTH: no permission to read %s; authenticate with --auth or addauth"
 local LISTED_MAX = 10 -- candidates in an error message
 local DIALECTS = { curator = true, kazoo = true, apache = true }
 
@@ -50,7 +51,7 @@ local function find_election(client, path)
   end
   local denied = (things --[[@as { unreadable: string[]|nil }|nil]] or {}).unreadable
   if denied then
-    return nil, ("NOAUTH: no permission to read %s; authenticate with --auth or addauth"):format(denied[1]), "NOAUTH"
+    return nil, UNREADABLE:format(denied[1]), "NOAUTH"
   end
   return nil, ("NONODE: no election at %s%s"):format(path, hint), "NONODE"
 end
@@ -74,6 +75,9 @@ end
 local function choose(election, candidates, id)
   local exact, printed = {}, {}
   for _, one in ipairs(candidates) do
+    if one.unreadable then
+      return nil, UNREADABLE:format(one.path), "NOAUTH"
+    end
     exact[#exact + 1] = one.id == id and one or nil
     printed[#printed + 1] = lines.label(election, one --[[@as zklua.Found]]) == id and one or nil
   end

@@ -33,7 +33,8 @@ local LINES = { lock = true, rwlock = true, semaphore = true, election = true }
 function M.label(thing, one)
   local text, place = one.id, one.host or one.address
   if one.code then
-    text = ("%s%s (%s)"):format(text, place and " at " .. place or "", PROBLEMS[one.code] or one.code)
+    local problem = (" (%s)"):format(PROBLEMS[one.code] or one.code)
+    return visible.cut(visible.line(text .. (place and " at " .. place or "")), LABEL_MAX - #problem) .. problem
   elseif NAMELESS[thing.kind] and thing.by ~= "patroni" and text == paths.name(one.path) then
     text = place or one.session and "session " .. one.session or text
   elseif place and not text:find(place, 1, true) then
@@ -87,7 +88,8 @@ local function queue_row(thing)
   for _, one in ipairs(thing.waiting) do -- they stand by priority
     oldest = one.since and oldest.since and one.since < oldest.since and one or oldest
   end
-  return { thing.path, plural(items, "item", "items"), oldest and "oldest " .. age(oldest) or "",
+  return { thing.path, plural(items, "item", "items"), oldest and "oldest " .. (oldest.unreadable and "(no permission)"
+    or age(oldest)) or "",
     thing.holders[1] and #thing.holders .. " in progress" or "none in progress" },
     labels(thing, thing.holders, #thing.holders)
 end

@@ -46,7 +46,10 @@ and the last reason if you may read the item. In --json, they are in `failing_it
 
 Use `get` to see an item's data. --json adds the counts `ready`, `running`, `delayed` (by this
 host's clock) and `dead`, and the list `idle`: the workers that hold no item. If no queue is
-listed, the message on standard error gives the number of dead letters at PATH.]],
+listed, the message on standard error gives the number of dead letters at PATH.
+
+If an ACL hides one of these counts or a worker, the queue has `unreadable` in --json, and -l and
+--json exit with status 1. An item that you may not read is counted like any other.]],
 
   run = function(sh, args)
     return (sh.json and run_json or args.long and run_long or run_text)(sh, args)

@@ -58,6 +58,11 @@ local function emit(self, things)
   for i, thing in ipairs(things) do
     sh:emit(thing, texts and texts[i] or nil)
     self.count = self.count + 1
+    for _, one in ipairs(thing.kind == "queue" and { thing } or everybody({ thing })) do -- items are only counted
+      if one.unreadable then
+        self.denied.add(one == thing and "a part of " .. one.path or one.path)
+      end
+    end
     self.limit = self.limit or thing.kind == "unknown" and CROWDED:format(thing.path) or nil
   end
 end
@@ -87,18 +92,15 @@ local function show_below(self, path)
 end
 
 -- Fails if the result is known to be incomplete. With -w that is a part of the picture, and the command continues.
--- The search below a group whose own members were all read only warns.
+-- The search below a group only warns about its limit.
 local function conclude(self)
   local sh, denied = self.sh, self.denied:message()
   sh:note(self.advice or "")
-  local only_warns = sh.args.watch or self.is_nested
-  if only_warns or denied and self.limit then
-    sh:note(denied or "", true)
-  end
-  if only_warns then
-    sh:note(self.limit or "", true)
-  elseif self.limit or denied then
-    return nil, self.limit or denied, self.limit and "LIMIT" or "NOAUTH"
+  local code = not sh.args.watch and (self.limit and not self.is_nested and "LIMIT" or denied and "NOAUTH")
+  sh:note(code ~= "NOAUTH" and denied or "", true)
+  sh:note(code ~= "LIMIT" and self.limit or "", true)
+  if code then
+    return nil, code == "LIMIT" and self.limit or denied, code
   end
   return true
 end

@@ -56,10 +56,14 @@ local function survey(sh, args)
     local names, why, reason = client:children("/")
     for _, name in ipairs(names or {}) do
       if not client.connection.server:is_system_name(name) then
-        names, why, reason = add(client, paths.child("/", name))
+        local added, problem, status = add(client, paths.child("/", name))
+        if not added and status ~= "NONODE" then
+          sh:note(reason and why or "")
+          why, reason = problem, status
+        end
       end
     end
-    return names and true, why, reason
+    return not reason or nil, why, reason
   end)
   return list, total, ok, message, code
 end
@@ -109,6 +113,7 @@ Confirmation: the command shows the count and asks before it deletes more than 2
 --compat), or /, or anything on a `production` server. Without a terminal, --yes is required.
 
 The deletion is not atomic: other clients see the nodes disappear, children before their parents.
+A node whose children you may not list stays, with its ancestors; the others are deleted.
 
 `rmr` is the legacy name.]],
 

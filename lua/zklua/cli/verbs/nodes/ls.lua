@@ -16,13 +16,17 @@ local function list_by_list(sh, client, path, read)
   for _, name in ipairs(names) do
     sh:emit({ path = paths.child(path, name) })
   end
+  local denied
   for _, name in ipairs(names) do
     local ok, why, reason = list_by_list(sh, client, paths.child(path, name), read)
-    if not ok and reason ~= "NONODE" then
+    if reason == "NOAUTH" and not sh.compat then -- zkCli stops there
+      sh:note(denied or "")
+      denied = why
+    elseif not ok and reason ~= "NONODE" then
       return nil, why, reason
     end
   end
-  return true
+  return not denied or nil, denied, denied and "NOAUTH"
 end
 
 return {
@@ -52,7 +56,7 @@ In the console, -w does not block: the notification is printed when it arrives. 
     end
     if args.recursive and not args.watch and not sh.compat then
       return below.each(sh, args.path, { system = true, unread = true }, function(node)
-        sh:emit({ path = node.path })
+        sh:emit({ path = node.path, unreadable = node.code and true })
       end)
     end
     return watch:finish(sh:each(args.path[1] and args.path or { "." }, function(client, path)

@@ -15,14 +15,16 @@ Nodes that you have no permission to read are reported, and the rest are shown. 
 highlighted in colour. `tree /` omits the system subtree /zookeeper.]],
 
   run = function(sh, args)
-    return below.each(sh, args.path, { depth = args.depth }, function(node)
-      sh:emit({ path = node.path, depth = node.depth, stat = node.stat })
+    return below.each(sh, args.path, { depth = args.depth, unread = true }, function(node)
+      sh:emit({ path = node.path, depth = node.depth, stat = not node.code and node.stat or nil,
+        unreadable = node.code and true })
     end)
   end,
 
   text = function(record, _, sh)
     local name = record.depth == 0 and record.path or paths.name(record.path)
     return ("  "):rep(record.depth)
-      .. sh.screen:paint(record.stat.ephemeral_owner and "ephemeral" or "path", name)
+      .. sh.screen:paint(record.stat and record.stat.ephemeral_owner and "ephemeral" or "path", name)
+      .. (record.unreadable and " (no permission)" or "")
   end,
 }

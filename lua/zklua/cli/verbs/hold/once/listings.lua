@@ -1,5 +1,6 @@
 --- `once --status` and `once --list`.
 local columns = require "zklua.cli.display.columns"
+local denials = require "zklua.cli.trees.denied"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local inspect = require "zklua.cli.held.inspect"
@@ -22,6 +23,14 @@ function M.describe(run)
     run.reason or run.state == "ok" and "exit status 0" or run.state
 end
 
+---@param sh zklua.Shell
+---@param path string
+---@param denied zklua.trees.Denied
+local function emit_unreadable(sh, path, denied)
+  denied.add(path)
+  sh:emit({ path = path, unreadable = true }, visible.line(path) .. "  (no permission)")
+end
+
 --- Emits the recent runs of one job.
 ---@param sh zklua.Shell
 ---@param args table
@@ -38,16 +47,20 @@ function M.status(sh, args)
   elseif not runs[1] then
     sh:note(("no job has run at %s; use `once --list` to find jobs"):format(path))
   end
-  local copied = 0
+  local copied, denied = 0, denials.new()
   for _, run in ipairs(runs) do
     copied = copied + (run.start_unknown and 1 or 0)
-    sh:emit({ host = run.id:match("^[^/]*"), id = run.id, start = run.start, seconds = run.seconds,
-      state = run.state, reason = run.reason, start_unknown = run.start_unknown })
+    if run.unreadable then
+      emit_unreadable(sh, run.path, denied)
+    else
+      sh:emit({ host = run.id:match("^[^/]*"), id = run.id, start = run.start, seconds = run.seconds,
+        state = run.state, reason = run.reason, start_unknown = run.start_unknown })
+    end
   end
   if copied > 0 then
     sh:note(("warning: the start of %d of these runs is unknown; the time of their copy is shown"):format(copied))
   end
-  return true
+  return not denied.first or nil, denied:message(), denied.first and "NOAUTH"
 end
 
 ---@param job zklua.held.Job
@@ -76,9 +89,6 @@ local function emit_jobs(sh, client, list, denied)
   if not results then
     return nil, closed --[[@as string]], code
   end
-  for _, path in ipairs(closed --[[@as string[] ]]) do
-    denied.add(path)
-  end
   local found, rows = {}, {}
   for _, result in ipairs(results) do
     found[#found + 1] = result[1]
@@ -90,6 +100,9 @@ local function emit_jobs(sh, client, list, denied)
     if job.warning then
       sh:note(("warning: %s: %s"):format(visible.line(job.path), job.warning))
     end
+  end
+  for _, path in ipairs(closed --[[@as string[] ]]) do
+    emit_unreadable(sh, path, denied)
   end
   return #found
 end
