@@ -41,10 +41,7 @@ return function(file, command)
     local has_old, problem, code = uv.fs_copyfile(file, folder .. "/old")
     assert(has_old or code == "ENOENT", problem)
     local old = uv.fs_stat(file) -- it keeps its mode and, if permitted, its owner
-    if old then
-      uv.fs_chown(folder .. "/old", old.uid, old.gid)
-      uv.fs_chown(folder .. "/new", old.uid, old.gid)
-    end
+    for _, f in ipairs(old and { "/old", "/new" } or {}) do uv.fs_chown(folder .. f, old.uid, old.gid) end
     assert(uv.fs_chmod(folder .. "/new", old and old.mode or tonumber("600", 8)))
     assert(os.rename(folder .. "/new", file))
     if not was_valid or nginx("-tq") then

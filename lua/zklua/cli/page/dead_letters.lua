@@ -27,7 +27,7 @@ local M = {}
 ---@return any letter, string|nil message, string|nil code
 local function read(client, queue, name)
   local place, message, code = queues.place(client, queue, name)
-  local list
+  local list ---@type table[]|nil
   if place then
     list, message, code = aside.list(client, place, client:deadline(), { name })
   end

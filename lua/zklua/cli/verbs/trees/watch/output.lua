@@ -87,8 +87,8 @@ function Output:write()
     local acl, now, code
     if not uv.fs_stat(target.name) then -- the ACL decides the mode of a new file
       acl, now, code = self.client:get_acl(self.path)
-      if code or now.mzxid ~= stat.mzxid then -- not the ACL of this data; the node's change causes the next attempt
-        return code and code ~= "NONODE" and advice(now) or nil
+      if not acl or assert(now).mzxid ~= stat.mzxid then -- the node's change causes the next attempt
+        return code and code ~= "NONODE" and advice(tostring(now)) or nil
       end
     end
     local done, failure = target:replace(data, acl and is_world_readable(acl))
