@@ -320,6 +320,8 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
     }
     if (member->leader != NULL) zkl_leader_holds(member, held.zxid);
     if (kind == ZKL_JOB_APPEND) zkl_timing_durable(member, held.zxid);
+    /* As at a start. After its first snapshot, a member must not rank below one that lags. */
+    if (held.current_epoch == 0 && held.zxid > 0) held.current_epoch = zkl_epoch_of(held.zxid);
     member->held = held;
     if (kind != ZKL_JOB_APPEND) {
         ZKL_ASSERT(member->working == kind);

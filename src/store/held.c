@@ -49,8 +49,8 @@ int zkl_store_epochs(struct zkl_store *store, const struct zkl_held *held,
                               &store->epochs.current_epoch);
     }
     store->failure = status;
-    if (status == 0 && store->needs_initialize && held->current_epoch > 0) {
-        store->needs_initialize = false;
+    if (status == 0 && store->initializes && held->current_epoch > 0) {
+        store->initializes = false;
         return store->failure = zkl_initialize_remove(&store->place, report);
     }
     if (status == 0) return 0;
@@ -143,12 +143,12 @@ int zkl_store_held(struct zkl_store *store, struct zkl_held *held, struct zkl_st
     held->accepted_epoch = later(files.accepted_epoch, held->current_epoch);
     /* What is told from here on must be there when the log that says so is cut. */
     store->epochs = files;
+    status = zkl_initialize_read(store, held, files.current_epoch == ZKL_NO_EPOCH, report);
+    if (status != 0) return status;
+    const struct zkl_store_report warning = *report;
     status = zkl_store_epochs(store, held, report);
-    bool is_empty = held->zxid == 0 && held->current_epoch == 0;
-    if (status != 0 || !store->needs_initialize || !is_empty) return status;
-    status = zkl_initialize_find(&store->place, report);
-    if (status == 0) held->zxid = -1;
-    return status < 0 ? status : 0;
+    if (status == 0) *report = warning;
+    return status;
 }
 
 int zkl_store_write_file(struct zkl_store *store, const char *directory, const char *name,

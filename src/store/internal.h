@@ -31,7 +31,7 @@
  *   renew.c     the tree of a leader takes the place of all there was
  *   aside.c     and what that was is kept, where the leader does not have it
  *   discarded.c a copy of the transactions that a truncation discards
- *   initialize.c whether an empty member votes, with db.autocreate=false
+ *   initialize.c the file that lets an empty member vote
  *   mismatches.c where a member has logged a leader's digests that differ from its own
  *   sink.c      a server as the one who takes what is recovered
  *

@@ -34,7 +34,8 @@ struct zkl_store {
     struct zkl_mark_file mark;
     struct zkl_purger log_purger;
     struct zkl_held epochs; /* as they were written last; -1: not yet */
-    bool needs_initialize;  /* see zkl_store_options; false once that file has been removed */
+    bool needs_initialize;  /* see zkl_store_options */
+    bool initializes;       /* the file `initialize` counts, and is still to be removed */
     int failure;            /* of the log: it is never written again */
     /* The thread of sync_mark. It also uses mark.file, which is open once mark_unsynced was set. */
     atomic_bool mark_unsynced;
@@ -101,8 +102,9 @@ int zkl_store_keep_discarded(struct zkl_store *store, int64_t zxid,
 
 /* initialize.c */
 
-/* 1: the file exists. 0: it does not, and `report` has a warning. Otherwise -errno. */
-int zkl_initialize_find(const struct zkl_place *place, struct zkl_store_report *report);
+/* At the start of a member. `is_new`: no member has started on this directory before. */
+int zkl_initialize_read(struct zkl_store *store, struct zkl_held *held, bool is_new,
+                        struct zkl_store_report *report);
 int zkl_initialize_remove(const struct zkl_place *place, struct zkl_store_report *report);
 
 #endif

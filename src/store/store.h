@@ -130,8 +130,10 @@ int64_t zkl_store_made_room(struct zkl_store *store);
  * Who stands alone neither makes nor minds them; the store sees to it that they are not behind the
  * log when it opens and closes, since Apache would not start on that. -EEXIST: who stood alone has written
  * here, and what it wrote is no leader's. With `needs_initialize` and no file `initialize`, a directory
- * that has never had data or a leader holds zxid -1, and `report` has a warning. */
+ * that has never had data or a leader holds zxid -1. On success, `report` may have a warning. */
 int zkl_store_held(struct zkl_store *store, struct zkl_held *held, struct zkl_store_report *report);
+/* After zkl_store_held: whether a file `initialize` lets this empty member vote at once. */
+bool zkl_store_initializes(const struct zkl_store *store);
 /* (disk) Of who stands alone, before it writes: a directory that was a member's tells so from now on. */
 int zkl_store_alone(struct zkl_store *store, struct zkl_store_report *report);
 /* (disk) Both epochs of `held`. */

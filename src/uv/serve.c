@@ -175,7 +175,8 @@ static bool make_member(struct zkl_host *host, struct zkl_held *held)
     struct zkl_buffer lists;
     zkl_buffer_init(&lists, &options.allocator);
     int status = zkl_store_held(host->store, held, &report);
-    if (status == 0 && held->zxid < 0) zkl_log_report(ZKL_LOG_WARNING, "", report.text);
+    if (status == 0 && report.text[0] != 0) zkl_log_report(ZKL_LOG_WARNING, "", report.text);
+    options.initialize = zkl_store_initializes(host->store);
     if (status == 0) status = zkl_store_read_identity(host->store, &options.identity, &report);
     options.identity_seed = host->options->store.seed | 1;
     if (status != 0 || zkl_store_read_lists(host->store, &lists, &report) != 0) {

@@ -5,12 +5,11 @@ Disk.__index = Disk
 
 local M = {}
 
---- Nothing is on it: that of a new member; or `emptied`, of one that has lost all it had, and knows that
---- much.
----@param emptied boolean|nil
-function M.new(emptied)
+--- An empty disk. With `abstains`, its member has db.autocreate=false.
+---@param abstains boolean|nil
+function M.new(abstains)
   return setmetatable({
-    emptied = emptied or false,
+    abstains = abstains or false,
     accepted_epoch = 0,
     current_epoch = 0,
     trees = {}, -- { zxid, bytes }, the newest last
@@ -135,7 +134,7 @@ end
 --- a crash between the two, the epoch is that of the log.
 function Disk:held()
   local tree, last = self.trees[#self.trees], self.log[#self.log]
-  if self:is_empty() then
+  if self.abstains and not self.trees[1] then
     return { accepted_epoch = self.accepted_epoch, current_epoch = self.current_epoch, zxid = -1 }
   end
   local zxid = math.max(tree and tree.zxid or 0, last and last.zxid or 0)
@@ -147,9 +146,10 @@ function Disk:held()
   }
 end
 
---- Whether it has lost all, and got nothing since.
+--- Whether it has got nothing from a leader yet.
 function Disk:is_empty()
-  return self.emptied and not self.trees[1]
+  local held = self:held()
+  return held.zxid <= 0 and held.current_epoch == 0
 end
 
 --- Gives a server core what is there; `new` is the tree of one that has seen nothing.

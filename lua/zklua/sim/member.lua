@@ -411,7 +411,7 @@ function Member:start()
   })
   self.new_tree = take_tree(self)
   self.disk:recover(self.core, self.new_tree)
-  if not self.disk:is_empty() and world:random(self.name .. " disk") < 0.3 then
+  if self.disk:held().zxid >= 0 and world:random(self.name .. " disk") < 0.3 then
     -- As Apache's servers do, whose data it may have: what is in it may never have been decided.
     self.disk:carry_out({ kind = "tree", tree = take_tree(self) })
   end

@@ -97,6 +97,9 @@ void zkl_election_begin(struct zkl_member *member)
         vote = (struct zkl_vote) { ZKL_VOTE_NONE, ZKL_VOTE_NONE, ZKL_VOTE_NONE };
         member->election->voting.stands = true;
     }
+    member->election->voting.empty = vote.zxid == 0 && vote.epoch == 0 &&
+                                     !member->options.initialize;
+    if (held->accepted_epoch > 0) member->election->voting.is_old = true;
     member->election->begun_ms = member->clock.now_ms;
     member->election->settled = false;
     zkl_voting_begin(&member->election->voting, vote, member->clock.now_ms);
@@ -113,6 +116,7 @@ void zkl_election_skip(struct zkl_member *member, int64_t leader)
     struct zkl_voting *voting = &election->voting;
     member->observer = zkl_member_observes(member);
     election->abstention = ZKL_STANDS;
+    voting->empty = false;
     voting->leader = leader;
     voting->vote = (struct zkl_vote) { leader, member->config->version,
                                        member->held.current_epoch };
@@ -262,6 +266,11 @@ static void hear(struct zkl_member *member, struct zkl_contact *contact,
     } else if (notice->vote.leader >= 0 && !zkl_config_votes(member->config, notice->vote.leader)) {
         contact->trouble = "votes for a server that is not a voter in this server's list";
     }
+    /* A new connection begins with the peer's last notice, however old. zklua sends another within a
+     * second; Apache ZooKeeper may not, but replies at once if it has a leader. */
+    struct zkl_voter *voter = zkl_voting_find(voting, id);
+    if (voter != NULL)
+        voter->stale = contact->notices == 1 && contact->kind == ZKL_PEER_WITH_HEALTH;
     if (counts && zkl_voting_hear(voting, contact->id, notice, member->clock.now_ms)) {
         propose(member);
     } else if (member->state == ZKL_SETTLING) {
@@ -279,6 +288,9 @@ static void ignore(struct zkl_member *member, struct zkl_contact *contact,
     struct zkl_voting *voting = &member->election->voting;
     contact->trouble = why;
     zkl_voting_lose(voting, contact->id, false, member->clock.now_ms);
+    struct zkl_voter *voter = zkl_voting_find(voting, contact->id);
+    if (voter != NULL)
+        voter->is_foreign = contact->channel->identity.heard.state == ZKL_IDENTITY_FOREIGN;
     if (member->state == ZKL_SETTLING || member->observer) return;
     bool is_news = member->state != ZKL_LOOKING || notice->round < voting->round;
     if (notice->state == ZKL_VOTER_LOOKING && is_news) zkl_election_tell(member, contact);

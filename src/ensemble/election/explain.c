@@ -127,5 +127,12 @@ size_t zkl_election_why(const struct zkl_member *member, bool for_log, char *tex
     say_abstentions(member, &words);
     say_barred(member, &words);
     say_objections(member, for_log, &words);
+    if (zkl_voting_waits(&election->voting)) {
+        zkl_words_put(&words,
+                      "; this server has no data and does not vote, because a missing voter may "
+                      "have the only copy of acknowledged writes; start the missing voters; if one "
+                      "is lost for good, accept that loss: create the file initialize in this "
+                      "server's dataDir, and restart it");
+    }
     return words.size;
 }

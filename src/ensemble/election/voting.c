@@ -53,11 +53,67 @@ static void propose(struct zkl_voting *voting, struct zkl_vote vote)
     self->said = (struct zkl_notice) { ZKL_VOTER_LOOKING, vote, voting->round };
 }
 
+static bool is_wary(const struct zkl_voting *voting)
+{
+    return voting->empty && voting->is_old;
+}
+
+static bool shows_data(const struct zkl_vote *vote)
+{
+    return vote->epoch > 0 || vote->zxid > 0;
+}
+
+/* Only its epoch shows that a member that abstains has data, and a standalone server's is 0. */
+static struct zkl_vote abstention(const struct zkl_voting *voting)
+{
+    const struct zkl_vote *own = &voting->first;
+    return (struct zkl_vote) { own->leader, -1, own->epoch == 0 && own->zxid > 0 ? 1 : own->epoch };
+}
+
 static void propose_first(struct zkl_voting *voting)
 {
-    struct zkl_vote vote = voting->first;
-    if (!voting->stands) vote.zxid = -1;
-    propose(voting, vote);
+    propose(voting, voting->stands && !is_wary(voting) ? voting->first : abstention(voting));
+}
+
+/* Whether `vote` is known to be for at least the data that this voter has. */
+static bool covers(const struct zkl_voting *voting, const struct zkl_vote *vote,
+                   const struct zkl_voter *voter)
+{
+    const struct zkl_notice *said = &voter->said;
+    if (voter->is_foreign) return true;
+    if (!voter->speaks || voter->stale) return false;
+    if (said->state != ZKL_VOTER_LOOKING)
+        return said->round == voting->round && is_same(&said->vote, vote);
+    if (!shows_data(&said->vote)) return true;
+    if (said->vote.zxid == -1) return false;
+    return said->vote.epoch != vote->epoch ? said->vote.epoch < vote->epoch
+                                           : said->vote.zxid <= vote->zxid;
+}
+
+/* A write was acknowledged by a quorum. The candidate may lack it if some voters are not covered,
+ * and form a quorum together with the empty ones. The data of a voter of weight 0 never counts. */
+static bool may_lack_writes(const struct zkl_voting *voting, const struct zkl_vote *vote)
+{
+    bool misses = false;
+    struct zkl_ids doubtful;
+    zkl_ids_clear(&doubtful);
+    for (size_t i = 0; i < voting->voter_count; i++) {
+        const struct zkl_voter *voter = &voting->voters[i];
+        bool is_self = voter->id == voting->id;
+        bool has_weight = zkl_config_may_lead(voting->config, voter->id) ||
+                          (voting->next != NULL && zkl_config_may_lead(voting->next, voter->id));
+        bool is_missed = !is_self && has_weight && !covers(voting, vote, voter);
+        if (is_self || is_missed || voter->is_foreign || !shows_data(&voter->said.vote))
+            zkl_ids_add(&doubtful, voter->id);
+        misses = misses || is_missed;
+    }
+    return misses && (zkl_config_is_quorum(voting->config, &doubtful) ||
+                      (voting->next != NULL && zkl_config_is_quorum(voting->next, &doubtful)));
+}
+
+bool zkl_voting_waits(const struct zkl_voting *voting)
+{
+    return is_wary(voting) && voting->vote.zxid == -1;
 }
 
 /* --- what is decided ------------------------------------------------------------------------- */
@@ -147,7 +203,8 @@ static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice 
     }
     /* A member that returns to its own leader may be what that leader lacks for a quorum. */
     if (notice->vote.epoch == voting->first.epoch && voting->first.zxid != -1 &&
-        leader->id != voting->id && now_ms >= leader->shunned_until_ms) {
+        leader->id != voting->id && now_ms >= leader->shunned_until_ms &&
+        !(is_wary(voting) && may_lack_writes(voting, &notice->vote))) {
         zkl_ids_add(&supporters, voting->id);
     }
     /* Another leader may have dropped the proposed list; it counts its own quorums. */
@@ -188,15 +245,38 @@ static bool take_vote(struct zkl_voting *voting, const struct zkl_notice *notice
         voting->round = notice->round;
         propose_first(voting);
     }
+    if (is_wary(voting)) return later;
     bool adopts = is_eligible(voting, vote->leader, now_ms) && is_preferred(voting, vote);
     if (adopts) propose(voting, *vote);
     return later || adopts;
+}
+
+/* A wary member chooses among all votes at once, because any of them can end its wait. A vote for
+ * itself is from before it lost its data. Returns whether its own vote has changed. */
+static bool weigh_votes(struct zkl_voting *voting, int64_t now_ms)
+{
+    if (!is_wary(voting)) return false;
+    struct zkl_vote best = voting->vote.zxid != -1 ? voting->vote : voting->first;
+    for (size_t i = 0; i < voting->voter_count; i++) {
+        const struct zkl_voter *voter = &voting->voters[i];
+        const struct zkl_vote *vote = &voter->said.vote;
+        if (!voter->speaks || voter->stale || voter->said.state != ZKL_VOTER_LOOKING) continue;
+        if (vote->zxid == -1 || vote->leader == voting->id) continue;
+        if (is_eligible(voting, vote->leader, now_ms) && is_better(voting, vote, &best))
+            best = *vote;
+    }
+    if (may_lack_writes(voting, &best) || (best.leader == voting->id && !voting->stands))
+        best = abstention(voting);
+    if (is_same(&best, &voting->vote)) return false;
+    propose(voting, best);
+    return true;
 }
 
 static bool take(struct zkl_voting *voting, const struct zkl_notice *notice, int64_t now_ms)
 {
     if (notice->state == ZKL_VOTER_LOOKING) {
         bool changed = take_vote(voting, notice, now_ms);
+        changed = weigh_votes(voting, now_ms) || changed;
         count(voting, now_ms);
         return changed;
     }
@@ -205,8 +285,11 @@ static bool take(struct zkl_voting *voting, const struct zkl_notice *notice, int
         voting->round = notice->round;
         voting->vote = notice->vote;
         decide(voting);
+        return false;
     }
-    return false;
+    if (!weigh_votes(voting, now_ms)) return false;
+    count(voting, now_ms);
+    return true;
 }
 
 bool zkl_voting_hear(struct zkl_voting *voting, int64_t id, const struct zkl_notice *notice,
@@ -220,9 +303,10 @@ bool zkl_voting_hear(struct zkl_voting *voting, int64_t id, const struct zkl_not
     if (voter == NULL) return false;
     if (!undecided && !zkl_config_votes(voting->config, notice->vote.leader)) return false;
     voter->speaks = true;
-    voter->away = false;
+    voter->away = voter->is_foreign = false;
     voter->said = *notice;
     voter->said_ms = now_ms;
+    voting->is_old = voting->is_old || shows_data(&notice->vote);
     return voting->looking && take(voting, notice, now_ms);
 }
 
@@ -230,7 +314,7 @@ void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t n
 {
     struct zkl_voter *voter = zkl_voting_find(voting, id);
     if (voter == NULL) return;
-    voter->speaks = false;
+    voter->speaks = voter->is_foreign = false;
     voter->away = away;
     if (voting->looking) count(voting, now_ms);
 }
@@ -260,6 +344,7 @@ void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t 
         const struct zkl_voter *voter = &voting->voters[i];
         if (voter->speaks && voter->id != voting->id) take_vote(voting, &voter->said, now_ms);
     }
+    weigh_votes(voting, now_ms);
     count(voting, now_ms);
 }
 
@@ -286,8 +371,9 @@ static bool has_quorum_for(const struct zkl_voting *voting, int64_t leader)
 bool zkl_voting_outvoted(const struct zkl_voting *voting)
 {
     for (size_t i = 0; i < voting->voter_count; i++) {
-        int64_t id = voting->voters[i].id;
-        if (id != voting->id && has_quorum_for(voting, id)) return true;
+        const struct zkl_voter *voter = &voting->voters[i];
+        if (voter->id != voting->id && has_quorum_for(voting, voter->id)) return true;
+        if (voting->empty && voter->speaks && voter->said.vote.zxid > 0) return true;
     }
     return false;
 }

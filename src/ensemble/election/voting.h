@@ -12,6 +12,9 @@
  * A member that does not stand supports the best candidate whose log is not shorter than its own.
  * Until there is one, its vote has the zxid -1, which no member counts or adopts.
  *
+ * An empty member may have lost writes that it acknowledged. Once it knows that the ensemble is not
+ * new, it is `wary`: its vote has the zxid -1 while the candidate may lack such a write.
+ *
  * What a voter has said last counts, as long as there is a connection to it. An observer listens
  * and decides in the same way; nobody counts what it says. */
 #ifndef ZKLUA_ENSEMBLE_VOTING_H
@@ -24,6 +27,8 @@ struct zkl_voter {
     int64_t id;
     bool speaks; /* `said` counts */
     bool away;   /* there is nobody at its address */
+    bool stale;  /* `said` may repeat a vote of an earlier election; set by the caller */
+    bool is_foreign; /* it is connected, and reports another ensemble's data; set by the caller */
     struct zkl_notice said;
     int64_t said_ms;
     int64_t shunned_until_ms; /* until then, votes for it are not adopted */
@@ -38,6 +43,8 @@ struct zkl_voting {
     bool looking;
     bool stands;   /* false: `first` only tells how long a candidate's log has to be */
     bool outdated; /* the voters have changed: their majority says nothing about a leader */
+    bool empty;    /* this member has no data, and no file `initialize` */
+    bool is_old;   /* the ensemble has had a leader, or has data */
     int64_t round;
     struct zkl_vote first; /* what we begin with */
     struct zkl_vote vote;  /* what we propose, and then what was decided */
@@ -49,16 +56,19 @@ struct zkl_voting {
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id);
 /* The next round. `first` is a vote for ourselves, or one of ZKL_VOTE_NONE. With a zxid of -1, the
- * member neither stands nor supports a candidate. Set `stands` before. */
+ * member neither stands nor supports a candidate. Set `stands` and `empty` before. */
 void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t now_ms);
 /* A voter has said something. true: we propose something else now, and all are to know. */
 bool zkl_voting_hear(struct zkl_voting *voting, int64_t id, const struct zkl_notice *notice,
                      int64_t now_ms);
 /* There is no connection to a voter any more; `away`: nobody is there. */
 void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t now_ms);
+/* Whether this member withholds its vote because it is empty. */
+bool zkl_voting_waits(const struct zkl_voting *voting);
 /* Who leads; ZKL_NO_SERVER: not decided yet. Then `looking` is over. */
 int64_t zkl_voting_decide(struct zkl_voting *voting, int64_t now_ms);
-/* We were decided upon, but a quorum has come to want the same other one since. */
+/* We were decided upon, but a quorum has come to want the same other one since, or this member is
+ * empty and has heard of data. */
 bool zkl_voting_outvoted(const struct zkl_voting *voting);
 /* Votes for a shunned candidate are not adopted, for 5 s or until end_shunning. */
 void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms);

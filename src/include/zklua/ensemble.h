@@ -100,6 +100,7 @@ struct zkl_member_options {
     bool allows_one_voter;           /* standaloneEnabled=false: a reconfig may leave one voter */
     uint16_t observer_master_port;   /* 0: as a follower, it serves no observers */
     bool read_only;                  /* readonlymode.enabled: serves reads while it has no leader */
+    bool initialize;        /* without data, it votes at once instead of waiting for voters */
     struct zkl_slice lists; /* what the last ZKL_JOB_LISTS stored; zkl_member_lists_valid */
     struct zkl_slice proposed; /* from elsewhere, or empty; it counts if it is the newest list */
     int64_t list_version;      /* of `members`, which replaces stored lists up to this version */

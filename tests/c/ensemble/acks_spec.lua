@@ -98,7 +98,8 @@ for _, ensemble in ipairs({
   describe("a leader of " .. ensemble[1], function()
     local function new_leader()
       return led.new({
-        voters = ensemble.voters, accepted = 1, lists = ensemble.lists, reconfig_enabled = ensemble.lists ~= nil,
+        voters = ensemble.voters, accepted = 1, epoch = 1, lists = ensemble.lists,
+        reconfig_enabled = ensemble.lists ~= nil,
       })
     end
 
@@ -141,7 +142,7 @@ for _, ensemble in ipairs({
       join_and_fail(stage, last)
       assert.equal(1, stage.held.accepted_epoch)
       stage:join({ id = last, stops = "LEADERINFO" })
-      assert.same({ accepted_epoch = 2, current_epoch = 0, zxid = 0 }, stage.held)
+      assert.same({ accepted_epoch = 2, current_epoch = 1, zxid = 0 }, stage.held)
     end)
 
     it("stops leading if its disk is slow and a quorum of other voters has connected", function()
@@ -252,7 +253,7 @@ describe("a leader", function()
   end)
 
   it("opens the epoch with an observer that the proposed list makes a voter", function()
-    local stage = led.new({ accepted = 1, lists = GROWING, reconfig_enabled = true })
+    local stage = led.new({ accepted = 1, epoch = 1, lists = GROWING, reconfig_enabled = true })
     local learners = {
       stage:join({ id = 2, stops = "NEWLEADER" }), stage:join({ id = 5, observer = true, stops = "NEWLEADER" }),
     }

@@ -1,6 +1,9 @@
---- db.autocreate=false and the file `initialize`.
+--- Empty members as real processes: the default, db.autocreate=false, and the file `initialize`.
 local Processes = require("c.ensemble.processes")
 local file = require("support.file")
+local java = require("support.java")
+local lost_disk = require("c.ensemble.lost_disk")
+local program = require("support.program")
 local uv = require("luv")
 
 local VOTERS = { 1, 2, 3 }
@@ -48,5 +51,55 @@ describe("an empty member with db.autocreate=false #once", function()
     servers:start(1, VOTERS)
     assert.are.equal(1, servers:leader(VOTERS))
     assert.matches("^data", servers:run(2, "get", "/acknowledged").stdout)
+  end)
+end)
+
+describe("an empty member with the default settings #once", function()
+  local WAITS = "this server has no data and does not vote"
+  local servers
+
+  before_each(function()
+    servers = Processes.new()
+  end)
+
+  after_each(function()
+    servers:close()
+  end)
+
+  it("loses no acknowledged write beside Apache ZooKeeper #extra", function()
+    lost_disk(servers, { apache = java.REFERENCE })
+  end)
+
+  it("reports that it waits, and votes once after the step that it names #heavy", function()
+    local marker = servers.directory .. "/2/initialize"
+    local function start_empty()
+      servers:stop(2)
+      assert(os.execute(("rm -r '%s/2/version-2'"):format(servers.directory)))
+      return servers:start(2, VOTERS)
+    end
+    servers:start(2, VOTERS)
+    servers:start(3, VOTERS)
+    servers:leader({ 2, 3 })
+    assert.are.equal(0, servers:run(3, "create", "/kept", "data").code)
+
+    start_empty():says(WAITS .. ".*create the file initialize", "stderr")
+    for _, command in ipairs({ "status", "doctor" }) do
+      local result = program.run({ program.zklua(), "-s", servers:address(2) .. "," .. servers:address(3), command })
+      assert.matches(WAITS .. ".*create the file initialize", ((result.stdout .. result.stderr):gsub("%s+", " ")))
+    end
+    file.write(marker, "")
+    servers:start(2, VOTERS)
+    assert.are.equal(3, servers:leader({ 2, 3 }))
+    assert.matches("^data", servers:run(2, "get", "/kept").stdout)
+    assert.is_nil((uv.fs_stat(marker)))
+
+    file.write(marker, "")
+    servers:start(2, VOTERS):says("removed %S+/initialize, which counts only for a server without data", "stderr")
+    servers:leader({ 2, 3 })
+    file.write(marker, "")
+    start_empty():says("removed %S+/initialize, which counts only after a first start", "stderr")
+    servers:await(2, WAITS)
+    servers:start(1, VOTERS)
+    assert.are.equal(3, servers:leader(VOTERS))
   end)
 end)

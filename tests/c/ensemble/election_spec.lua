@@ -321,7 +321,7 @@ describe("the election port", function()
     end)
 
     it("again after 200 ms, 400, 800, then each second; only the last one waits", function()
-      new(1)
+      new(1, { zxid = 1 })
       local channel = meet(2, 1)
       heard(channel)
       local times = {}
@@ -337,9 +337,9 @@ describe("the election port", function()
         port:at(time)
         port:tick()
       end
-      port:feed(channel, notice({ leader = 2 }))
       port:feed(channel, notice({ leader = 2, zxid = 1 }))
-      assert.equal("LOOKING 2 1 0 1", heard(channel))
+      port:feed(channel, notice({ leader = 2, zxid = 2 }))
+      assert.equal("LOOKING 2 2 0 1", heard(channel))
     end)
 
     it("for itself, when it is alone", function()
@@ -361,6 +361,48 @@ describe("the election port", function()
       port:feed(two, notice({ leader = 3, state = "FOLLOWING" }))
       port:feed(three, notice({ leader = 3, state = "LEADING" }))
       assert.equal(3, port:tick())
+    end)
+
+    describe("with an empty disk beside a lagging member", function()
+      local LAGGING = { leader = 2, zxid = 5, epoch = 1 }
+      local ABSTAINS, SUPPORTS = "LOOKING 1 -1 0 1", "LOOKING 2 5 1 1"
+
+      --- The member's vote after server 3 has sent these notices.
+      local function vote_after(...)
+        new(1)
+        local two, three = meet(2, 1), meet(3, 1)
+        port:feed(two, notice(LAGGING))
+        for _, said in ipairs({ ... }) do
+          port:feed(three, notice(said))
+        end
+        return heard(two):match("[^,]*$"):match("%S.*")
+      end
+
+      local FROM_ZKLUA = { leader = 3, extension = NO_LEADER }
+      for _, case in ipairs({
+        { "is connected and silent", ABSTAINS },
+        { "abstains and has data", ABSTAINS, { leader = 3, zxid = -1, epoch = 1 } },
+        { "still leads", ABSTAINS, { leader = 3, epoch = 1, state = "LEADING" } },
+        { "turns out to lead", ABSTAINS, { leader = 3 }, { leader = 3, epoch = 1, state = "LEADING" } },
+        { "still follows the candidate", ABSTAINS, { leader = 2, epoch = 1, state = "FOLLOWING" } },
+        { "votes for the data that this member has lost", ABSTAINS, { leader = 1, zxid = 9, epoch = 1 } },
+        { "may have repeated an old vote", ABSTAINS, FROM_ZKLUA },
+        { "has confirmed its vote", SUPPORTS, FROM_ZKLUA, FROM_ZKLUA },
+        { "abstains and is empty", SUPPORTS, { leader = 3, zxid = -1 } },
+        { "has less data", SUPPORTS, { leader = 3, zxid = 4, epoch = 1 } },
+        { "has more data", "LOOKING 3 6 1 1", { leader = 3, zxid = 6, epoch = 1 } },
+      }) do
+        it(("%s if the third voter %s"):format(case[2] == ABSTAINS and "not" or "for the best", case[1]), function()
+          assert.equal(case[2], vote_after(case[3], case[4]))
+          assert.equal(case[2] == ABSTAINS, port:why():find("create the file initialize", 1, true) ~= nil)
+        end)
+      end
+
+      it("does not follow it when it leads without a quorum", function()
+        new(1)
+        port:feed(meet(2, 1), notice({ leader = 2, zxid = 5, state = "LEADING" }))
+        assert.is_nil(port:tick())
+      end)
     end)
 
     it("not, as an observer, but listens", function()

@@ -173,7 +173,7 @@ describe("the metrics of a leader", function()
   end)
 
   it("count a term that it gives up because its voters have chosen another leader", function()
-    local stage = led.new()
+    local stage = led.new({ accepted = 1, epoch = 1 })
     local vote = (">s4"):pack((">i4i8i8i8i8i4i4"):pack(0, 2, led.zxid(1, 9), 1, 1, 2, 0))
     for channel in pairs(stage.voters) do
       stage.member:feed(channel, vote)

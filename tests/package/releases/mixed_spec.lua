@@ -1,6 +1,7 @@
 -- A rolling upgrade and its rollback: the last release runs beside the current version, and opens what that wrote.
 local Fixture = require("package.releases.fixture")
 local Processes = require("c.ensemble.processes")
+local lost_disk = require("c.ensemble.lost_disk")
 local mixed_recipes = require("package.releases.mixed_recipes")
 local mixed_workers = require("package.releases.mixed_workers")
 local nginx_cache = require("package.releases.nginx_cache")
@@ -40,6 +41,11 @@ describe("the last release #slow #once", function()
       assert.equal(7, result.code, result.stderr)
       assert.matches("zklua " .. version, result.stdout, 1, true)
     end
+  end)
+
+  it("loses no acknowledged write beside a current member that has lost its disk", function()
+    release.members = Processes.new()
+    lost_disk(release.members, { executable = old })
   end)
 
   it("is replaced early as a leader that hangs, and takes all members' directories back afterwards", function()

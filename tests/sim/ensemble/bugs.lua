@@ -140,11 +140,16 @@ return {
         .. "        zkl_buffer_size(&member->learner->channel->output) > 0) {\n        return ZKL_NEVER;\n    }" },
   },
   {
-    name = "emptied-disk-votes", trial = "ensemble", from = 28, apache = "261",
+    name = "emptied-disk-votes", trial = "ensemble", apache = "261",
     what = "a member that has lost its disk votes like a new member",
-    { file = "lua/zklua/sim/disk.lua",
-      from = "current_epoch = self.current_epoch, zxid = -1 }",
-      to = "current_epoch = self.current_epoch, zxid = 0 }" },
+    { file = "src/ensemble/election/voting.c",
+      from = "    return voting->empty && voting->is_old;", to = "    return voting->empty && false;" },
+  },
+  {
+    name = "first-snapshot-ranks-last", spec = "tests/c/ensemble/empty_spec.lua",
+    what = "a member that has its first snapshot, but not yet the leader's epoch, votes for one that lags",
+    { file = "src/ensemble/member.c",
+      from = "    if (held.current_epoch == 0 && held.zxid > 0) held", to = "    if (false) held" },
   },
   {
     name = "session-is-stolen", spec = "tests/c/server/forward_spec.lua", apache = "2886",
