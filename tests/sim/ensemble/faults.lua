@@ -83,24 +83,54 @@ function M.spring(trial, member, news)
   end)
 end
 
---- A member loses its disk, and starts with an empty one: never two at a time, or nothing is promised. With
---- weights, one member can be all that two quorums have in common, so no disk is lost there.
-function M.empty_disk(trial)
-  local unlucky = some_member(trial)
+-- Never two disks at a time, or nothing is promised. With weights, one member can be all that two quorums have in
+-- common, so no disk is lost there.
+local function may_lose_disk(trial)
   for _, member in ipairs(trial.server.members) do
     if member.disk:is_empty() or member.lines[1].group then
-      return
+      return false
     end
   end
-  if unlucky then
+  return true
+end
+
+--- A member loses its disk, and starts with an empty one; sometimes with db.autocreate=false.
+function M.empty_disk(trial)
+  local unlucky = some_member(trial)
+  if unlucky and may_lose_disk(trial) then
     trial.server:crash(unlucky)
-    unlucky.disk = disks.new(true)
+    unlucky.disk = disks.new(trial.world:random("wipes") < 0.25)
     later(trial, long(trial), function()
       if not unlucky.running then
         unlucky:start()
       end
     end)
   end
+end
+
+--- Some members are cut off and lag. Then the others fail, one of them loses its disk, and it returns before the rest.
+function M.empty_beside_lagging(trial)
+  local cluster, lagging, names = trial.server, {}, {}
+  local first = trial.world:pick("wipes", 1, cluster.voters)
+  for i = 1, math.floor(cluster.voters / 2) do
+    local member = cluster.members[(first + i - 1) % cluster.voters + 1]
+    lagging[member], names[i] = true, member.name
+  end
+  trial.network:part(names)
+  later(trial, long(trial), function()
+    trial.network:heal()
+    local unlucky = cluster.members[first]
+    if trial.healing or not unlucky.running or not may_lose_disk(trial) then
+      return
+    end
+    for _, member in ipairs(cluster.members) do
+      if member.running and not lagging[member] then
+        crash(trial, member)
+      end
+    end
+    unlucky.disk = disks.new()
+    unlucky:start()
+  end)
 end
 
 --- The power goes, everywhere at once.
@@ -230,6 +260,6 @@ end
 --- All kinds, in an order that chance can follow.
 M.KINDS = { "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "crash_leader", "crash_all",
   "trap", "empty_disk", "pause_member", "deaf", "slow_disk", "expire", "slow", "one_way", "hung_disk", "half_connected",
-  "broken_links", "far", "restart" }
+  "broken_links", "far", "restart", "empty_beside_lagging" }
 
 return M
