@@ -61,7 +61,7 @@ describe("the production page #once", function()
       all, metrics_ports = machines.new(3), apache.unused_ports(3)
       for i, machine in ipairs(all) do
         install(i, page["zoo.cfg"])
-        machine:type(page.initialize:gsub("echo 1", "echo " .. i) .. backup.start)
+        machine:type(page.myid:gsub("echo 1", "echo " .. i) .. backup.start)
       end
       all:wait(3)
     end)

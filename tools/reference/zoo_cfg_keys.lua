@@ -81,7 +81,9 @@ M.APPLIED = {
       .. " that a leader replaces.", default = "required" },
     { "dataLogDir", "Directory for transaction logs.", default = "`dataDir`" },
     { "datadir.autocreate", "Create missing data directories. With `false` the server does not start without them." },
-    { "db.autocreate", "With `false`, an empty ensemble member votes only if `dataDir` has a file `initialize`." },
+    { "db.autocreate", "With `false`, an empty ensemble member votes only if `dataDir` has a file `initialize`. With "
+      .. "`true`, it [waits for missing voters]"
+      .. "(../operating/wrong-disks.md#an-empty-member-waits-for-missing-voters)." },
     { "snapCount", "Take a snapshot after a random number of transactions between half of this and this." },
     { "snapSizeLimitInKb", "The same for the size of those transactions, in KiB; 0 or less means no limit. With "
       .. "autopurge, [snapshots can come earlier]"
