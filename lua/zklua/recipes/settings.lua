@@ -102,17 +102,15 @@ function Settings:history(options)
   elseif not data then
     return nil, stat, code
   end
-  local found = {}
-  local ok, message, why = client:read_children(self._history, nil, limit, function(path, text, made)
+  local found, message, why = client:read_children(self._history, nil, limit, function(path, text, made)
     local version = version_of(paths.name(path))
     local record = version and version <= stat.version and parse(version, text, made)
-    found[#found + 1] = record and (version < stat.version or record.data == data) and record or nil
+    return record and (version < stat.version or record.data == data) and record
   end, function(path)
     local version = version_of(paths.name(path))
-    found[#found + 1] = version and version < stat.version and readable.record({ version = version, unreadable = true })
-      or nil
+    return version and version < stat.version and readable.record({ version = version, unreadable = true }) or nil
   end)
-  if not ok then
+  if not found then
     return nil, message, why
   end
   if not found[1] or found[#found].version ~= stat.version then
