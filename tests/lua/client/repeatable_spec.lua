@@ -250,7 +250,7 @@ describe("a write whose reply is lost", function()
   it("does not take one of its nodes for another", with(function()
     for gone = 0, 1 do
       local queue = "/q" .. gone
-      assert(c:ensure(queue))
+      assert(c:ensure(queue) and c:queue(queue):put_all({})) -- the first put waits for the queue's ACL
       local paths = lose(queue, function()
         return c:queue(queue):put_all({ "first", "second" })
       end, function()
@@ -292,7 +292,7 @@ describe("a write whose reply is lost", function()
     for i = 1, 500 do
       list[i] = "theirs"
     end
-    assert(queue:put_all(list))
+    assert(queue:put_all(list) and c:queue("/q"):put_all({}))
     local paths = lose("/q", function()
       return c:queue("/q"):put_all({ "a", "b", "c" })
     end, function()
