@@ -21,4 +21,5 @@ return {
   SAME_DIALECT = "the same dialect in all clients",
   TLS_EXPIRED = "peer rejected our certificate: it has expired", -- see src/tls/refusals.c
   MEMBER_TLS = "does not get through TLS", -- in the reply to `wait`: see src/ensemble/state/reasons.c
+  EMPTY_MEMBER = "has no data and does not vote", -- likewise: see src/ensemble/election/explain.c
 }

@@ -133,15 +133,11 @@ end
 local PORTS = "the quorum and election ports of their server.N entries"
 local HUNG_DISK = "its disk has not answered for"
 
--- What a server that is not serving reports, and the advice for it, if its disk or its data is the cause.
+-- What a server that is not serving reports, and the advice for it, if a disk or a digest mismatch is the cause.
 local function own_cause(server)
   local problem = server.fault and server.problem or ""
   if problem:find(HUNG_DISK, 1, true) then
     return problem, "check the disk of its dataDir and dataLogDir; the server rejoins when the disk responds"
-  end
-  local cause, remedy = problem:match("^(.* acknowledged writes); (start the missing voters.*)")
-  if cause then
-    return cause, remedy
   end
   return problem:match("^(.* because of a digest mismatch); (start a server .*)")
 end
@@ -177,7 +173,7 @@ local function no_quorum_advice(ensemble)
   elseif ensemble.members and #ensemble.servers < #ensemble.members then
     return "check the other members too: list all of them with -s"
   elseif count_own_causes(ensemble) > 0 then
-    return "a hung disk, missing data or a digest mismatch blocks the election: follow the advice for each server"
+    return "a hung disk or a digest mismatch blocks the election: follow the advice for each server"
   end
   return "a leader election may be in progress; if this persists, check the server logs, the free disk space, and "
     .. "that the servers can reach each other on " .. PORTS
@@ -191,7 +187,7 @@ local function waiting_advice(ensemble, state, problem)
     return "check the server's log, whether its disk is full or slow, and that it can reach the other servers on "
       .. PORTS
   elseif not ensemble.is_led and count_own_causes(ensemble) > 0 then
-    return "first fix the servers that report a hung disk, missing data or a digest mismatch"
+    return "first fix the servers that report a hung disk or a digest mismatch"
   elseif reachable and reachable == voters then
     return "all voters are connected on their election ports, so an election may be in progress. If this persists, "
       .. "read the server logs, check that the quorum ports are open, and compare the server.N entries in every zoo.cfg"
@@ -261,6 +257,9 @@ return {
           if server.problem:find("this server has the data of another ensemble", 1, true) then
             tell("now", server.problem, "check which disk is mounted at its dataDir, and compare "
               .. "version-2/zklua.ensemble on all servers", server.where)
+          elseif server.problem:find(reasons.EMPTY_MEMBER, 1, true) then
+            local wait, step = server.problem:match("^(.*); (start the missing voters.*)")
+            tell("now", wait or server.problem, step or "start the missing voters", server.where)
           elseif cause then
             tell("now", cause, remedy, server.where)
           elseif state or ensemble.serving > 0 then
