@@ -6,7 +6,7 @@
 --
 -- Both queues must have the default dialect, and the target's `limit` is ignored. Only the data and
 -- the ACL move: the new item has no id and the default priority. The forwarder needs the permission
--- a on an item whose ACL has passwords. Without ZKLUA_ACL, a target that it creates is open.
+-- a on an item whose ACL has passwords. An open item, and a target that it creates, get ZKLUA_ACL.
 local zk = require "zklua"
 
 local from, to = arg[1], arg[2]
@@ -26,8 +26,13 @@ local function move(item)
       return nil, "cannot copy its ACL; grant this client the permission a (admin) on the item"
     end
   end
-  local ok, message, code, index = item:transaction()
-    :delete(item.path):create(to .. "/qn-", item.data, { sequential = true, acl = acl }):commit()
+  local is_open = #acl == 1 and acl[1].scheme == "world" and acl[1].perms == 31
+  local refusal = is_open and select(2, c:queue(to):put_all({})) -- a restricted target takes no open item
+  if refusal then
+    return nil, refusal
+  end
+  local ok, message, code, index = item:transaction():delete(item.path)
+    :create(to .. "/qn-", item.data, { sequential = true, acl = not is_open and acl or nil }):commit()
   if code == "NONODE" and index == 2 then -- the target was deleted
     assert(c:ensure(to))
     return move(item)

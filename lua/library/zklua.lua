@@ -1453,7 +1453,7 @@ function zk.format_zxid(zxid) end
 ---
 --- | Operation | Without the whole ACL |
 --- |---|---|
---- | `item:fail`, and the split of a Curator batch | fails with NOAUTH; `queue:each` leaves the item to other workers |
+--- | `item:fail`, and the split of a Curator batch | fails with NOAUTH; `queue:each` leaves the item to other workers, which do not learn the reason |
 --- | a take with `lease = false` | fails with NOAUTH, because the item could not be requeued; `queue:each` leaves it to other workers |
 --- | a delayed retry | the consumer keeps its *claim* on the item for the delay |
 --- | the retry of a dead letter | fails with NOAUTH |
@@ -1482,8 +1482,9 @@ function zk.format_zxid(zxid) end
 --- * `c` to the identities that may delete items, which are the workers;
 --- * `d` to the identities other than `world` that may read the queue, or that may read and add to `Tasks`.
 ---
---- A worker also restricts such a node if it exists and is open: in a queue when it fails an item, and in a pool when it
---- starts. It leaves one that has dead letters, since any client may have added those.
+--- A worker also restricts such a node if it exists and is open: before it stores a dead letter, and in a pool also at
+--- its start and at its first restricted task. It leaves one that has dead letters, since any client may have added those.
+--- It changes no other ACL, so **change these nodes too when you add or remove a user**.
 ---
 --- **Dead letters are not retried while every client may add them**, if the queue or `Tasks` does not allow that. The
 --- call fails with NOAUTH. Check the dead letters, and then restrict their parent with `zklua setAcl`.
@@ -1496,7 +1497,7 @@ function zk.format_zxid(zxid) end
 --- ACLs are not inherited, and the default ACL is open. So `queue:put`, `tasks:submit` and `journal:append` fail with
 --- NOAUTH, and write nothing, if all of these apply:
 ---
---- * The client has no default ACL, and the call has no `acl`.
+--- * The client has no default ACL, and a task has no `acl` of its own.
 --- * The recipe's path exists, or a pool's `Tasks`, or the parent of a queue's items.
 --- * That node does not grant `world` both `r` and `c`.
 ---

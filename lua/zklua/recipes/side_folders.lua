@@ -82,6 +82,14 @@ function M.prepare(client, folder, limit)
   return parent
 end
 
+--- Adds the remedy to the NOAUTH of a write in a folder.
+---@param message string
+---@param folder zklua.SideFolder
+---@return string
+function M.advise(message, folder)
+  return ("%s. If you have changed the ACL of %s, change that of %s too"):format(message, folder.parent, folder.path)
+end
+
 --- Begins to check that a folder's dead letters may be retried. Returns a function that waits for the answer.
 ---@param client zklua.Client
 ---@param folder zklua.SideFolder

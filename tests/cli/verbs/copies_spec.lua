@@ -127,7 +127,7 @@ describe("verbs that copy", function()
     local private = client:get_acl("/private")
     for _, line in ipairs({ "cp --yes /app", "cp --dry-run /app", "cp /app/mine", "load --yes " .. FILE,
       "mirror --yes /app" }) do
-      assert.matches("^NODEEXISTS: the copy would widen the ACL of /private; use %-%-no%-acl",
+      assert.matches("^NODEEXISTS: the copy would widen the ACL of /private; use .*%-%-overwrite.*ZKLUA_ACL",
         (select(2, desk:run(line .. " /private"))))
     end
     assert.matches("use --yes to widen the ACL of /private", select(2, desk:run("cp -o /app /private")), 1, true)

@@ -107,6 +107,12 @@ describe("a restricted root", function()
         end)
     end
 
+    it("names the folder of dead letters to a worker that was added only to the queue", function()
+      create("/q", "ann:cdrwa")
+      assert(fail(ann, "ann:cdrwa") and ann:set_acl("/q", acl("ann:cdrwa,bob:cdrwa")))
+      assert.matches("^NOAUTH: .*change that of /q%-failed too$", (select(2, fail(bob, "bob:cdrwa"))))
+    end)
+
     for name, prepare in pairs({
       ["had dead letters before"] = function()
         assert(stranger:create("/q-failed") and plant() and fail(ann, "ann:ra"))
@@ -141,6 +147,13 @@ describe("a restricted root", function()
       work(ann):close()
       local text = "ann:cdrwa,bob:cdr,cid:cdr,dan:r"
       assert.same({ text, text }, { acl_of("/r/Status"), acl_of("/r/Failed") })
+    end)
+
+    it("gives it to them at the first restricted task, if the worker has started earlier", function()
+      local pool = work(ann)
+      assert(ann:set_acl("/r/Tasks", "creator"))
+      assert(pool:result(assert(pool:submit("job", "", { acl = "creator" })), 30) and pool:close())
+      assert.same({ "ann:cdrwa", "ann:cdrwa" }, { acl_of("/r/Status"), acl_of("/r/Failed") })
     end)
 
     it("gets no open folders from a worker that starts first, or that cannot read the ACL of Tasks", function()

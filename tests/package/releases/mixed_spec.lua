@@ -11,7 +11,7 @@ local program = require("support.program")
 local RESTRICTED = [[
   local c = assert(zk.connect({ log = function() end }))
   local pool, settings = c:tasks("/pool"), c:settings("/s")
-  local acl = { zk.acl.digest("ann", "x"), zk.acl.digest("bob", "x", "rw") }
+  local acl = { zk.acl.digest("ann", "x"), zk.acl.digest("bob", "x", "rwa") }
 ]]
 
 describe("the last release #slow #once", function()

@@ -31,7 +31,7 @@ local function read(client, queue, name)
   if place then
     list, message, code = aside.list(client, place, client:deadline(), { name })
   end
-  return list and (list[1] and not list[1].unreadable and list[1] or false), message, code
+  return list and (list[1] or false), message, code
 end
 
 -- Returns the names of the dead letters, the last enqueued first. Those that end in a UUID lead: they have repeated an

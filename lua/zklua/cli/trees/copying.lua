@@ -114,8 +114,9 @@ end
 local function widen(self, path)
   self.widened = self.widened or ("; this widens ACLs, starting with that of %s"):format(path)
   if self.blank and not self.overwrite then
-    return nil, ("NODEEXISTS: the copy would widen the ACL of %s; use --no-acl to keep that ACL, or "
-      .. "%s to replace it"):format(path, self.mirror and "`cp --overwrite`" or "--overwrite"), "NODEEXISTS"
+    return nil, ("NODEEXISTS: the copy would widen the ACL of %s; use %s to replace that ACL, or set "
+      .. "ZKLUA_ACL for the new nodes and use --no-acl to keep it")
+      :format(path, self.mirror and "`cp --overwrite`" or "--overwrite"), "NODEEXISTS"
   elseif self.blank and self.writer then
     return self.sh:confirm("widen the ACL of " .. path)
   end

@@ -3,6 +3,7 @@
 --- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
 --- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
 local acl_copy = require "zklua.client.acl.copy"
+local aside = require "zklua.recipes.queue.aside"
 local by_caller = require "zklua.base.by_caller"
 local errors = require "zklua.base.errors"
 local failures = require "zklua.recipes.queue.worker.failures"
@@ -64,6 +65,8 @@ local function delete(item, limit, how, id)
     lease.generation = generation or lease.generation
   elseif code == "NONODE" and paths.parent(failed) == place.failed then
     return nil -- `more` creates it
+  elseif code == "NOAUTH" and paths.parent(failed) == place.failed then
+    message = aside.advise(message --[[@as string]], place)
   elseif code == "NONODE" and transaction.operations[index][1] == "create" then
     message, code = select(2, retry.ensure(client, paths.parent(failed), limit.deadline))
   elseif code == "NONODE" or code == "NOAUTH" and (failed == item._counted or failed == item._failure_path) then

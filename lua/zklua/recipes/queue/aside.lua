@@ -65,6 +65,14 @@ function aside.add(transaction, item, reason, limit)
     :create(item._aside .. "/reason", reason, { acl = acl }) or nil, message, code
 end
 
+--- Adds the remedy to the NOAUTH of a dead letter's create.
+---@param message string
+---@param place zklua.QueuePlace
+---@return string
+function aside.advise(message, place)
+  return side_folders.advise(message, folder_of(place))
+end
+
 --- Returns the results of `store(reason)`, which is repeated with a shorter reason while that may be too large for a
 --- request or a quota.
 ---@param reason string

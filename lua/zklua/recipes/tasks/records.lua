@@ -13,7 +13,7 @@ local retry = require "zklua.contender.retry"
 local side_folders = require "zklua.recipes.side_folders"
 local status = require "zklua.recipes.tasks.status"
 
----@alias zklua.TaskFolders { status: zklua.SideFolder, failed: zklua.SideFolder }
+---@alias zklua.TaskFolders { status: zklua.SideFolder, failed: zklua.SideFolder, has_restricted_task: true? }
 
 --- The members of a task (errand.lua) that this file uses.
 ---@class zklua.TaskRecords
@@ -70,6 +70,11 @@ local function read(self)
     self._noted = nil -- of another with this name
   end
   self._original, message, code = acl_reply()
+  local acl, folders = self._original and self._original.acl, places.folders
+  if acl and not acl_copy.is_open(acl) and not folders.has_restricted_task then
+    folders.has_restricted_task = true
+    prepare_folders(client, folders) -- `Tasks` may have been restricted since the worker started
+  end
   return self._original and true, message, code
 end
 
@@ -105,6 +110,9 @@ local function write(self, state, data, is_read_only)
   local transaction = self.held:transaction():without_stats()
   local is_over = state == "done" or state == "failed"
   local stat, original, ok, message, code, index
+  if state == "failed" and not self.held._over then
+    prepare_folders(client, places.folders) -- `Tasks` may have been restricted since the worker started
+  end
   if is_over and not self.held._over then -- otherwise the commit fails at once, without a connection too
     stat, message, code = client:exists(places.task, limit)
     if not stat or stat.czxid ~= self._tried then
@@ -141,6 +149,8 @@ local function write(self, state, data, is_read_only)
     { repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
   if code == "NOAUTH" and acl and is_set then
     return write(self, state, data, true)
+  elseif code == "NOAUTH" and index and index > 1 then
+    message = side_folders.advise(message --[[@as string]], places.folders[state == "failed" and "failed" or "status"])
   elseif code == "NONODE" and index and index > 1 then -- the folders may have been deleted
     local made, why, what = prepare_folders(client, places.folders)
     if not made then

@@ -63,6 +63,11 @@ local function emit(self, things)
         self.denied.add(one == thing and "a part of " .. one.path or one.path)
       end
     end
+    for _, task in ipairs(thing.tasks or {}) do
+      if task.unreadable then
+        self.denied.add(("%s/Status/%s"):format(thing.path, task.name))
+      end
+    end
     self.limit = self.limit or thing.kind == "unknown" and CROWDED:format(thing.path) or nil
   end
 end
