@@ -1438,7 +1438,8 @@ function zk.format_zxid(zxid) end
 --- * a *dead letter* of a queue, and a requeued item;
 --- * an item of a Curator batch that was split;
 --- * a failed or retried *distributed task*;
---- * the status of a restricted distributed task, with its progress and result. That of an open one gets the default ACL;
+--- * the status of a restricted distributed task, with its progress and result. It also grants `w` to the task's admins.
+---   That of an open task gets the default ACL;
 --- * a record of a settings history.
 ---
 --- An `acl` that was passed to `zk.connect` overrides this rule: every such node gets that ACL, except the delayed
@@ -1457,7 +1458,7 @@ function zk.format_zxid(zxid) end
 --- | a take with `lease = false` | fails with NOAUTH, because the item could not be requeued; `queue:each` leaves it to other workers |
 --- | a delayed retry | the consumer keeps its *claim* on the item for the delay |
 --- | the retry of a dead letter | fails with NOAUTH |
---- | `tasks:work` | leaves the task to other workers, without running it |
+--- | `tasks:work` | leaves the task to other workers without running it, and checks it again each minute |
 --- | `settings:publish` | publishes without a history record |
 ---
 --- #### ACLs of dead letters
@@ -1469,39 +1470,41 @@ function zk.format_zxid(zxid) end
 --- * the identities other than `world` that may read the item;
 --- * the identities that may add or delete the queue's items, if `world` may read the item but not write it.
 ---
---- In the last case, `world` itself gets `c` and `d` only if it may delete the queue's items. If the item's ACL names no
---- other reader or writer, the worker must be able to read the queue's whole ACL.
+--- In the last case, `world` itself gets `c` and `d` only if it may delete the queue's items, or if the queue's ACL is
+--- hidden and the item's names no user.
 ---
 --- When a dead letter is retried, the new item grants `c` and `d` only to the identities that may write it.
 ---
 --- #### ACLs of the parents of dead letters and statuses
 ---
---- A queue's `PATH-failed`, and a pool's `Failed` and `Status`, get the ACL of the items' parent, unless that is open or
---- `acl` was passed to `zk.connect`. They also grant:
+--- A queue's `PATH-failed`, and a pool's `Failed` and `Status`, get the ACL of the items' parent, unless that is open. They
+--- also grant:
 ---
 --- * `c` to the identities that may delete items, which are the workers;
 --- * `d` to the identities other than `world` that may read the queue, or that may read and add to `Tasks`.
 ---
---- A worker also restricts such a node if it exists and is open: before it stores a dead letter, and in a pool also at
---- its start and at its first restricted task. It leaves one that has dead letters, since any client may have added those.
---- It changes no other ACL, so **change these nodes too when you add or remove a user**.
+--- A worker checks these nodes before it stores a dead letter, and in a pool also at its start and at its first
+--- restricted task. It restricts an open one, unless that has dead letters, and adds missing workers if it may. It
+--- removes nobody, so **change these nodes too when you change the users of a queue or pool**.
 ---
---- **Dead letters are not retried while every client may add them**, if the queue or `Tasks` does not allow that. The
---- call fails with NOAUTH. Check the dead letters, and then restrict their parent with `zklua setAcl`.
+--- **Dead letters are not retried while a client may add them that may not add or delete items.** The call fails with
+--- NOAUTH. Check the dead letters, and then correct their parent's ACL with `zklua setAcl`. Restrict the node above a
+--- queue too, so that no other client can create `PATH-failed` first.
 ---
---- A worker that cannot read the whole ACL of the items' parent uses its default ACL. If it has none, it does not create
---- the nodes of a restricted pool, and leaves the tasks to other workers until they exist.
+--- A worker without `a` on the items' parent takes the hidden hashes from the item's ACL. If that lacks a user, the worker
+--- creates the node with its default ACL. It creates no open `Status` for a restricted task, but leaves that task to others.
 ---
 --- #### New data below a restricted root
 ---
 --- ACLs are not inherited, and the default ACL is open. So `queue:put`, `tasks:submit` and `journal:append` fail with
 --- NOAUTH, and write nothing, if all of these apply:
 ---
---- * The client has no default ACL, and a task has no `acl` of its own.
+--- * The client has no default ACL, and a task has no `acl` of its own, or `Tasks` is missing.
 --- * The recipe's path exists, or a pool's `Tasks`, or the parent of a queue's items.
 --- * That node does not grant `world` both `r` and `c`.
 ---
---- Set `ZKLUA_ACL` to entries for all producers and workers, or to `open`. A client remembers up to 10,000 roots that
+--- Set `ZKLUA_ACL` to entries for all producers and workers, or to `open`. nginx needs `env ZKLUA_ACL;`.
+--- A client remembers up to 10,000 roots that
 --- have passed this check, so restart the producers after you restrict one. `c:create` makes no such check.
 ---@class zklua.acl
 ---@field open zklua.AclEntry[]  all permissions for everyone
@@ -5158,8 +5161,8 @@ local FailedItem = {}
 --- Requeues the *dead letter* behind the waiting items of its priority. The new item has no `id`, and its count of
 --- *attempts* is 0. Its ACL comes from the dead letter; see "ACLs of copied nodes" under `zk.acl`.
 ---
---- Errors: LOST (the dead letter was already requeued or deleted), NOAUTH (also if its ACL is hidden, or if every client
---- may add dead letters to a restricted queue).
+--- Errors: LOST (the dead letter was already requeued or deleted), NOAUTH (also if its ACL is hidden, or if it may
+--- be forged: see "ACLs of the parents of dead letters and statuses" under `zk.acl`).
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -7216,8 +7219,8 @@ function Tasks:remove(name, options) end
 --- Resubmits a *distributed task* that is a *dead letter*. The task keeps its name, its data and its ACL (see
 --- "ACLs of copied nodes" under `zk.acl`), and starts again without its attempts and progress.
 ---
---- Errors: NONODE (no dead letter has this name), NOAUTH (also if its ACL is hidden, or if every client may add dead
---- letters to a restricted pool).
+--- Errors: NONODE (no dead letter has this name), NOAUTH (also if its ACL is hidden, or if it may be forged: see
+--- "ACLs of the parents of dead letters and statuses" under `zk.acl`).
 ---@param name string  name of the task
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success

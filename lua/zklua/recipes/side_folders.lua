@@ -2,6 +2,7 @@
 --- client that may create and delete their children decides what is retried, and what a result is. So they get the ACL
 --- of the items' parent, with `c` for the workers and `d` for the operators.
 local acl_copy = require "zklua.client.acl.copy"
+local acl_text = require "zklua.client.acl_text"
 local retry = require "zklua.contender.retry"
 
 local M = {}
@@ -10,22 +11,91 @@ local M = {}
 ---@field path string
 ---@field parent string  of the items
 ---@field operator string  a pattern for the permissions on that parent with which a named user gets `d`
----@field has_letters boolean|nil  its children are retried, so they must not seem trusted if anyone could add them
----@field needs_acl boolean|nil  nothing else protects it, so it is not created open for lack of the parent's ACL
+---@field has_letters boolean|nil  its children are retried, and `check_retry` protects that
 
+-- The identity of an entry, without the password's hash if the server has hidden those of `node`.
+---@param entry zklua.LetteredEntry
+---@param node zklua.OriginalAcl
+---@return string
+local function identity(entry, node)
+  local is_masked = entry.scheme == "digest" and node.is_incomplete
+  return entry.scheme .. ":" .. (is_masked and entry.id:gsub(":[^:]*$", "") or entry.id)
+end
+
+-- Returns the folder's ACL; nil means the client's default. A hash that is hidden in the parent's ACL is taken from
+-- the same user's entry in the item's. False: that was not enough.
 ---@param folder zklua.SideFolder
 ---@param parent zklua.OriginalAcl
----@return zklua.LetteredEntry[]|nil  nil means the client's default
-local function acl_of(folder, parent)
-  if not parent.acl or parent.is_incomplete or acl_copy.is_open(parent.acl) then
+---@param item_acl zklua.LetteredEntry[]|nil
+---@return zklua.LetteredEntry[]|false|nil
+local function acl_of(folder, parent, item_acl)
+  if parent.is_missing or acl_copy.is_open(parent.acl) then
     return nil
   end
-  local list = {}
-  for _, entry in ipairs(parent.acl) do
-    acl_copy.grant(list, entry, entry.perms .. (entry.perms:find("d") and "c" or "")
+  local list, known = {}, {}
+  for _, entry in ipairs(item_acl or {}) do
+    known[identity(entry, parent)] = entry
+  end
+  for _, entry in ipairs(parent.entries or {}) do
+    local user = entry ---@type zklua.LetteredEntry|nil
+    if acl_text.is_masked(entry) then
+      user = known[identity(entry, parent)]
+    end
+    if not user then
+      return false
+    end
+    acl_copy.grant(list, user, entry.perms .. (entry.perms:find("d") and "c" or "")
       .. (entry.scheme ~= "world" and entry.perms:find(folder.operator) and "d" or ""))
   end
-  return list
+  return list[1] and list or false
+end
+
+-- Whether only users of the items' parent may add to the folder. One of them must: the owner of a planted folder could
+-- otherwise remove its own entry.
+---@param own zklua.OriginalAcl  of the folder
+---@param parent zklua.OriginalAcl
+---@return boolean
+local function is_trusted(own, parent)
+  if parent.is_missing or own.is_missing or parent.world:find("[cda]") then
+    return true
+  end
+  local users, has_user = {}, false
+  for _, entry in ipairs(parent.entries or {}) do
+    users[identity(entry, parent)] = users[identity(entry, parent)] or entry.perms:find("[cda]")
+  end
+  for _, entry in ipairs(own.entries or {}) do
+    local is_stranger = entry.scheme == "world" or parent.entries and not users[identity(entry, parent)]
+    if is_stranger and entry.perms:find("[ca]") then
+      return false
+    end
+    has_user = has_user or entry.perms:find("c") ~= nil
+  end
+  return has_user
+end
+
+-- Returns the ACL to which an existing folder is changed, if any. An open one is restricted, unless that would make
+-- planted dead letters seem trusted. Any other only gains the workers that it lacks.
+---@param folder zklua.SideFolder
+---@param own zklua.OriginalAcl
+---@param parent zklua.OriginalAcl
+---@param acl zklua.LetteredEntry[]  that a new one would get
+---@return zklua.LetteredEntry[]|nil
+local function update_of(folder, own, parent, acl)
+  if acl_copy.is_open(own.acl) then
+    return not (folder.has_letters and own.stat.children_count > 0) and acl or nil
+  elseif not own.acl or own.is_incomplete or not is_trusted(own, parent) then
+    return nil
+  end
+  local named, is_changed = {}, false
+  for _, entry in ipairs(own.acl) do
+    named[identity(entry, own)] = true
+  end
+  for _, entry in ipairs(acl) do
+    if entry.scheme ~= "world" and entry.perms:find("d") and not named[identity(entry, own)] then
+      own.acl[#own.acl + 1], is_changed = entry, true
+    end
+  end
+  return is_changed and own.acl or nil
 end
 
 -- Requests the ACLs of the items' parent and of the folder, and returns a function that waits for both.
@@ -34,7 +104,7 @@ end
 ---@param limit zklua.CallOptions
 ---@return fun(): zklua.OriginalAcl|nil, any, string|nil
 local function request(client, folder, limit)
-  local parent_reply = acl_copy.request_original(client, folder.parent, limit)
+  local parent_reply = acl_copy.request(client, folder.parent, limit)
   local folder_reply = acl_copy.request(client, folder.path, limit)
   return function()
     local parent, result, code = parent_reply()
@@ -46,37 +116,35 @@ local function request(client, folder, limit)
   end
 end
 
--- Whether the parent's ACL is known to keep some clients from working on the items.
----@param parent zklua.OriginalAcl
----@return boolean
-local function is_restricted(parent)
-  return parent.world ~= nil and not parent.world:find("[da]")
-end
-
---- Creates the folder if it is missing, and restricts it if it is open. Returns the ACL of the items' parent.
+--- Creates the folder if it is missing, or updates its ACL. Returns the ACL of the items' parent. If that is hidden, a
+--- new folder is open only for an open item, or if it has dead letters.
 ---@param client zklua.Client
 ---@param folder zklua.SideFolder
+---@param item zklua.OriginalAcl|nil  that needs the folder
 ---@param limit zklua.CallOptions
 ---@return zklua.OriginalAcl|nil parent, string|nil message, string|nil code
-function M.prepare(client, folder, limit)
+function M.prepare(client, folder, item, limit)
   local parent, own, code = request(client, folder, limit)()
   if not parent then
     return nil, own, code
   end
-  local acl, message = acl_of(folder, parent), nil
-  if own.is_missing and folder.needs_acl and not (acl or client.connection.acl) and is_restricted(parent) then
+  local acl, message = acl_of(folder, parent, item and item.acl), nil
+  local may_be_open = item and (folder.has_letters or acl_copy.is_open(item.acl))
+  if own.is_missing and acl == false and not (may_be_open or client.connection.acl or parent.world:find("[da]")) then
     return acl_copy.refuse(parent)
+  elseif not own.is_missing then
+    acl = acl and update_of(folder, own, parent, acl)
   end
   repeat
     if own.is_missing then
-      message, code = select(2, retry.ensure(client, folder.path, client:never(), acl))
-    elseif acl and acl_copy.is_open(own.acl) and not (folder.has_letters and own.stat.children_count > 0) then
+      message, code = select(2, retry.ensure(client, folder.path, client:never(), acl or nil))
+    elseif acl then
       message, code = select(2, client:set_acl(folder.path, acl, { version = own.stat.aversion,
         deadline = limit.deadline }))
     end
-    acl = code == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl) or nil
+    acl = code == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl or nil) or nil
   until not acl
-  if code and code ~= "BADVERSION" then
+  if code and (own.is_missing or code ~= "BADVERSION" and code ~= "NOAUTH") then
     return nil, message, code
   end
   return parent
@@ -101,9 +169,10 @@ function M.check_retry(client, folder, limit)
     local parent, own, code = reply()
     if not parent then
       return nil, own, code
-    elseif is_restricted(parent) and not parent.world:find("c") and (own.world or ""):find("[ca]") then
-      return nil, ("NOAUTH: %s is restricted, but every client may add dead letters to %s, so none is retried; check "
-        .. "them, and then restrict that node with setAcl"):format(folder.parent, folder.path), "NOAUTH"
+    elseif not is_trusted(own, parent) then
+      return nil, ("NOAUTH: the ACL of %s is not limited to the users of %s, so its dead letters may be forged, and "
+        .. "none is retried; check them, and then give it the same ACL with setAcl"):format(folder.path, folder.parent),
+        "NOAUTH"
     end
     return true
   end

@@ -71,8 +71,8 @@ local function new(client, path, options)
     self[folder] = paths.child(path, folder)
   end
   self._folders = {
-    status = { path = self.Status, parent = self.Tasks, operator = "c.*r", needs_acl = true },
-    failed = { path = self.Failed, parent = self.Tasks, operator = "c.*r", needs_acl = true, has_letters = true },
+    status = { path = self.Status, parent = self.Tasks, operator = "c.*r" },
+    failed = { path = self.Failed, parent = self.Tasks, operator = "c.*r", has_letters = true },
   }
   return setmetatable(self, Tasks)
 end
@@ -83,20 +83,24 @@ end
 function Tasks:submit(kind, data, options)
   paths.named(self.Tasks, kind)
   check.value(data == nil and "" or data, "string", "data")
-  local more = { sequential = true, parents = true }
+  local more = { sequential = true }
   for key, value in pairs(check.options(options, SUBMIT)) do
     more[key] = value
   end
   local client, prefix = self._client, paths.child(self.Tasks, kind .. "-")
-  if more.acl == nil then
-    local call = client:limits(options, SUBMIT)
+  local call, path, message, code = client:limits(options, SUBMIT), nil, nil, nil
+  more.deadline, more.timeout = call.deadline, nil
+  if more.acl ~= nil then -- only a missing `Tasks` would be open
+    path, message, code = client:create(prefix, data, more)
+  end
+  if more.acl == nil or code == "NONODE" then
     local ok, why, what = restricted_root(client, { self._path, self.Tasks }, "submit", call)
     if not ok then
       return nil, why, what
     end
-    more.deadline, more.timeout = call.deadline, nil
+    more.parents = true
+    path, message, code = client:create(prefix, data, more)
   end
-  local path, message, code = client:create(prefix, data, more)
   if path and not core.split_sequence(path) then
     return nil, ("CONNECTIONLOSS: a task of kind %s was submitted, but it finished before its name could be recovered")
       :format(kind),

@@ -40,7 +40,9 @@ describe("a restricted root", function()
     end)
   end
 
-  it("allows a task with an ACL of its own, and c:create", function()
+  it("allows c:create, and a task with an ACL of its own once Tasks exists", function()
+    create("/r", "ann:cdrwa")
+    assert.matches("is restricted", (select(2, ann:tasks("/r"):submit("job", "", { acl = "creator" }))))
     create("/r/Tasks", "ann:cdrwa")
     assert.equal("ann:cdrwa", acl_of("/r/Tasks/" .. assert(ann:tasks("/r"):submit("job", "", { acl = "creator" }))))
     assert.equal("open", acl_of((assert(ann:create("/r/Tasks/other")))))
@@ -107,11 +109,30 @@ describe("a restricted root", function()
         end)
     end
 
-    it("names the folder of dead letters to a worker that was added only to the queue", function()
+    it("names the folder of dead letters to a worker that was added to the queue, until another adds it", function()
       create("/q", "ann:cdrwa")
       assert(fail(ann, "ann:cdrwa") and ann:set_acl("/q", acl("ann:cdrwa,bob:cdrwa")))
       assert.matches("^NOAUTH: .*change that of /q%-failed too$", (select(2, fail(bob, "bob:cdrwa"))))
+      assert(fail(ann, "ann:cdrwa"))
+      assert.equal("ann:cdrwa,bob:cdrwa", acl_of("/q-failed"))
     end)
+
+    it("gives its ACL to that folder although it is hidden, if the item's has the same users", function()
+      create("/q", "ann:cdrwa,bob:dr")
+      assert(fail(bob, "ann:cdrwa,bob:ra,cid:r"))
+      assert.equal("ann:cdrwa,bob:cdr", acl_of("/q-failed"))
+      assert(assert(bob:queue("/q"):failed())[1] and assert(ann:queue("/q"):failed())[1]:release())
+    end)
+
+    for _, text in ipairs({ "host:cdrwa", "eve:cdrwa,world:dr", "world:dr", "world:dra" }) do
+      it("gets no dead letter back from a folder that a stranger has created, with " .. text, function()
+        create("/q", "ann:cdrwa")
+        assert(stranger:create("/q-failed") and plant() and stranger:set_acl("/q-failed", acl(text)))
+        for _, c in ipairs({ ann, client("ann", { acl = "creator" }) }) do
+          assert.matches("may be forged", (select(2, assert(c:queue("/q"):failed())[1]:release())))
+        end
+      end)
+    end
 
     for name, prepare in pairs({
       ["had dead letters before"] = function()
@@ -124,7 +145,7 @@ describe("a restricted root", function()
         prepare()
         local forged = assert(ann:queue("/q"):failed())[2]
         assert.same({ "forged", "open" }, { forged.data, acl_of("/q-failed") })
-        assert.matches("^NOAUTH: /q is restricted, but every client may add dead letters to /q%-failed.*setAcl$",
+        assert.matches("^NOAUTH: the ACL of /q%-failed is not limited to the users of /q, .*setAcl$",
           (select(2, forged:release())))
         assert.equal(0, ann:queue("/q"):size())
         assert(ann:set_acl("/q-failed", "creator") and forged:release())
@@ -160,20 +181,29 @@ describe("a restricted root", function()
       create("/r", "ann:cdrwa,bob:cdrw")
       local first = work(bob)
       assert.is_false(ann:exists("/r/Tasks"))
-      create("/r/Tasks", "ann:cdrwa,bob:cdrw")
+      create("/r/Tasks", "ann:cdrwa,bob:cdrw,cid:c")
       local name = assert(ann:tasks("/r"):submit("job", "", { acl = acl("ann:cdrwa,bob:cdrwa") }))
       assert.matches("ACL of /r/Tasks, .*permission a", us:eventually(function() return known.warned()[1] end))
       assert.is_false(ann:exists("/r/Status"))
       local second = work(ann)
-      assert.same({ "done", "ann:cdrwa,bob:cdrw" }, { second:result(name, 30), acl_of("/r/Status") })
+      assert.same({ "done", "ann:cdrwa,bob:cdrw,cid:c" }, { second:result(name, 30), acl_of("/r/Status") })
       assert(first:close() and second:close())
     end)
+
+    for text, expected in pairs({ ["ann:cdrwa,bob:ra"] = "ann:cdrwa,bob:cdrw", ["world:cdrwa"] = "open" }) do
+      it("gets folders from a worker that cannot read the ACL of Tasks, for a task with " .. text, function()
+        create("/r/Tasks", "ann:cdrwa,bob:cdrw")
+        local pool = work(bob)
+        assert(pool:result(assert(ann:tasks("/r"):submit("job", "", { acl = acl(text) })), 30) and pool:close())
+        assert.same({ expected, expected }, { acl_of("/r/Status"), acl_of("/r/Failed") })
+      end)
+    end
 
     it("gets no task back from an open Failed", function()
       create("/r/Tasks", "ann:cdrwa")
       assert(stranger:ensure("/r/Failed/forged") and stranger:ensure("/r/Status/forged"))
       work(ann):close()
-      assert.matches("every client may add dead letters to /r/Failed", (select(2, ann:tasks("/r"):retry("forged"))))
+      assert.matches("/r/Failed is not limited", (select(2, ann:tasks("/r"):retry("forged"))))
       assert.same({}, (ann:children("/r/Tasks")))
     end)
   end)

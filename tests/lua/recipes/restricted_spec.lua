@@ -100,9 +100,10 @@ describe("a copy of a restricted node", function()
       { queue = "world:cdrwa", item = "ann:rwa,bob:ra,eve:a", letter = "ann:cdrwa,bob:cdra,eve:a",
         again = "ann:cdrwa,bob:ra,eve:a" },
       { queue = "ann:cdrwa,bob:cr,eve:r", item = "world:r", letter = "world:r,ann:cd,bob:cd" },
-      { queue = "ann:cdrw,bob:cr,world:d", item = "world:ra", letter = "world:cdra" },
+      { queue = "ann:cdrw,bob:cr", item = "world:ra", letter = "world:cdra", folder = "ann:cdrwa,bob:cdr" },
+      { queue = "world:r,ann:cd,bob:c", item = "world:r", letter = "world:cdr", folder = "ann:cdrwa,bob:cdr" },
       { queue = "ann:cdrw,bob:cr", item = "world:r,ann:rwa,bob:ra", letter = "world:r,ann:cdrwa,bob:cdra",
-        again = "world:r,ann:cdrwa,bob:ra", folder = "ann:cdrwa,bob:cdr" },
+        again = "world:r,ann:cdrwa,bob:ra" },
     }) do
       it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
         assert(ann:create("/q", "", { acl = acl(case.queue) }))
@@ -113,16 +114,6 @@ describe("a copy of a restricted node", function()
         assert(assert(bob:queue("/q"):failed())[1]:release())
         assert.equal("secret", assert(ann:queue("/q"):peek()).data)
         assert.same({ case.again or case.item, 0 }, { acl_of(only_child("/q")), #warned() })
-      end)
-    end
-
-    for _, queue in ipairs({ "ann:cdrw,bob:cr", "world:r,ann:cd,bob:c" }) do
-      it("is not made of a read-only item, if every client would have to be its user: " .. queue, function()
-        assert(ann:create("/q", "", { acl = acl(queue) }))
-        put("world:r")
-        assert.matches("^NOAUTH: cannot copy the ACL of /q, .*permission a",
-          (select(2, assert(ann:queue("/q"):take(30)):fail("no"))))
-        assert.same({ 1, {} }, { ann:queue("/q"):size(), us:children("/q-failed") })
       end)
     end
 
@@ -262,15 +253,16 @@ describe("a copy of a restricted node", function()
       return assert(ann:tasks("/pool"):submit("pay", "secret", { acl = acl(text) }))
     end
 
-    for _, text in ipairs({ "ann:cdrwa,bob:cdrwa", "ann:cdrwa,bob:ra", "ann:cdrwa,world:r" }) do
+    for _, text in ipairs({ "ann:cdrwa,bob:cdrwa", "ann:cdrwa,bob:ra", "host:r" }) do
       it("includes the progress and the result, whatever another client puts there: " .. text, function()
         local name, seen = submit(text), {}
+        local expected = text:gsub(":ra", ":rwa")
         local status = "/pool/Status/" .. name
         local function plant()
           assert(stranger:delete(status, { missing_ok = true }) and stranger:create(status, "", { parents = true }))
         end
         plant()
-        local pool = work(text:find("bob") and bob or ann, function(task)
+        local pool = work(bob, function(task)
           seen[1] = acl_of(status)
           plant()
           seen[2] = assert(task:report("half")) and acl_of(status)
@@ -278,8 +270,8 @@ describe("a copy of a restricted node", function()
           return "result"
         end)
         assert.equal("result", (ann:tasks("/pool"):result(name, 30)))
-        assert.same({ text, text, text }, { seen[1], seen[2], acl_of(status) })
-        assert.equal(text:find("bob:ra") and 0 or 1, assert(ann:exists(status)).version) -- for the order of retention
+        assert.same({ expected, expected, expected }, { seen[1], seen[2], acl_of(status) })
+        assert.equal(text == "host:r" and 0 or 1, assert(ann:exists(status)).version) -- for the order of retention
         pool:close()
       end)
     end
@@ -296,6 +288,15 @@ describe("a copy of a restricted node", function()
         pool:close()
       end)
     end
+
+    it("does not pass its ACL on to the status of a later task with its name", function()
+      local pool = work(ann, function() return "result" end)
+      for _, text in ipairs({ "ann:cdrwa", "world:cdrwa", "world:r", "world:cdrwa" }) do
+        assert(ann:create("/pool/Tasks/pay", "", { parents = true, acl = acl(text) }) and pool:result("pay", 30))
+        assert.equal(text == "world:cdrwa" and "open" or text, acl_of("/pool/Status/pay"))
+      end
+      pool:close()
+    end)
 
     it("is left to another worker by one without the permission a, which does not run the task", function()
       local name, runs = submit("ann:cdrwa,bob:cdrw,cid:cdrwa"), {}

@@ -21,6 +21,7 @@ local M = {}
 ---@class zklua.OriginalAcl
 ---@field path string
 ---@field acl zklua.LetteredEntry[]|nil  nil if it is hidden or was not read, or if the node is missing
+---@field entries zklua.LetteredEntry[]|nil  as the server has shown them, also with hidden hashes
 ---@field stat zklua.Stat|nil
 ---@field world string|nil  the permissions that every client is known to have; nil unless the node exists and was read
 ---@field is_missing boolean|nil
@@ -50,21 +51,22 @@ end
 ---@param stat zklua.Stat
 ---@return zklua.OriginalAcl
 local function original_of(path, list, stat)
-  local acl, world, is_hidden, is_incomplete = {}, "", false, false
-  for _, entry in ipairs(list) do
+  local acl, entries, world, is_hidden, is_incomplete = {}, {}, "", false, false
+  for i, entry in ipairs(list) do
     local perms = acl_text.perms(entry)
+    entries[i] = { scheme = entry.scheme, id = entry.id, perms = perms }
     if entry.scheme == "world" then
       world = ("cdrwa"):gsub("[^ " .. world .. perms .. "]", "")
     end
     if acl_text.is_masked(entry) then
       is_hidden, is_incomplete = is_hidden or perms:find("[rwa]") ~= nil, true
     elseif perms ~= "" then
-      acl[#acl + 1] = { scheme = entry.scheme, id = entry.id, perms = perms }
+      acl[#acl + 1] = entries[i]
     end
   end
   is_hidden = is_hidden or not acl[1]
-  return { path = path, acl = not is_hidden and acl or nil, stat = stat, world = world, is_hidden = is_hidden,
-    is_incomplete = is_incomplete }
+  return { path = path, acl = not is_hidden and acl or nil, entries = entries, stat = stat, world = world,
+    is_hidden = is_hidden, is_incomplete = is_incomplete }
 end
 
 --- Requests a node's ACL, and returns a function that waits for the reply. A request that the caller makes before it

@@ -26,10 +26,10 @@ end
 
 -- Returns the ACL of a dead letter whose item has `acl`. Workers and operators must create and delete its child, so the
 -- item's writers and named readers get `c` and `d`. If every client may read the item, the queue's users get them too:
--- `world` only if it could delete the item.
+-- `world` only if it could delete the item, or if no user is known.
 ---@param acl zklua.LetteredEntry[]
 ---@param queue zklua.OriginalAcl
----@return zklua.LetteredEntry[]|nil acl, string|nil message, string|nil code
+---@return zklua.LetteredEntry[]
 local function letter_acl(acl, queue)
   local list, needs_queue, has_user = {}, false, false
   for _, entry in ipairs(acl) do
@@ -38,10 +38,8 @@ local function letter_acl(acl, queue)
     needs_queue = needs_queue or not is_user and entry.perms:find("r") and not entry.perms:find("cd")
     has_user = has_user or is_user
   end
-  if needs_queue and (queue.world or has_user and "" or "d"):find("d") then
+  if needs_queue and ((queue.world or ""):find("d") or not has_user and (not queue.acl or queue.is_incomplete)) then
     acl_copy.grant(list, { scheme = "world", id = "anyone" }, "cd")
-  elseif needs_queue and not has_user and (queue.is_hidden or queue.is_incomplete) then
-    return acl_copy.refuse(queue)
   end
   for _, entry in ipairs(needs_queue and queue.acl or {}) do
     acl_copy.grant(list, entry, entry.scheme ~= "world" and entry.perms:find("[cd]") and "cd" or "")
@@ -56,13 +54,13 @@ function aside.add(transaction, item, reason, limit)
   local name = paths.name(item._path)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
-  local acl, letter = item._original_acl.acl, nil
-  local queue, message, code = side_folders.prepare(item._client, folder_of(item._place), limit)
-  if queue and acl then
-    letter, message, code = letter_acl(acl, queue)
+  local acl = item._original_acl.acl
+  local queue, message, code = side_folders.prepare(item._client, folder_of(item._place), item._original_acl, limit)
+  if not queue then
+    return nil, message, code
   end
-  return not code and transaction:without_stats():create(item._aside, item._data, { acl = letter })
-    :create(item._aside .. "/reason", reason, { acl = acl }) or nil, message, code
+  return transaction:without_stats():create(item._aside, item._data, { acl = acl and letter_acl(acl, queue) })
+    :create(item._aside .. "/reason", reason, { acl = acl })
 end
 
 --- Adds the remedy to the NOAUTH of a dead letter's create.

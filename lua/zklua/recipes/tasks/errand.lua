@@ -222,10 +222,8 @@ function M.run(client, worker, task, places, handler, held)
       worker.pinned[task.name] = nil
     end
   end
-  if code == "NOAUTH" then -- another worker may have the permission
-    worker.marks:pass_on(self, worker.draining)
-  end
-  if again == nil and code ~= "LOST" then
+  local is_left = code == "NOAUTH" and worker.marks:deny(self, message, worker.draining)
+  if again == nil and code ~= "LOST" and not is_left then
     return nil, message, code
   end
   return true

@@ -9,6 +9,8 @@
 ---   host    an attempt has failed on this host: level 1 for all of its workers
 ---   doubt   this worker may be broken: level 1
 ---
+--- With the word `denied`, the worker lacks a permission, and does not get the task. That mark ends after a minute.
+---
 --- While " wait" follows the word, the task waits for a slot of the lowest level, which must be below that of the
 --- mark's worker. Only a last attempt does that, and the mark's worker ends the wait.
 local paths = require "zklua.base.path"
@@ -21,10 +23,11 @@ local WAIT, WAIT_IF_BROKEN = 1800, 86400 -- seconds, since another worker has la
 local RETURN = 300 -- seconds in which a worker that has left is expected to return
 local PROVEN, PROVEN_ALONE = 60, 600 -- seconds that a worker must have run to be trusted after crashes
 local REVIEW = 5 -- seconds between two checks of a wait
+local RECHECK = 60 -- seconds after which a permission may have been granted
 local LOG_AFTER = 60 -- seconds of a wait
 
 ---@class zklua.TaskMark
----@field word "broken"|"failed"|"host"|"doubt"
+---@field word "broken"|"failed"|"host"|"doubt"|"denied"
 ---@field node zklua.Member|nil
 ---@field is_taken boolean|nil  another worker has the task
 ---@field timer zklua.Task|nil  ends the wait; it stays set, since an attempt waits only once
@@ -43,6 +46,7 @@ local LOG_AFTER = 60 -- seconds of a wait
 ---@field private taken_at number  when another worker last took a task that was waiting
 ---@field private marks table<string, zklua.TaskMark>  by task
 ---@field private count integer
+---@field private quiet_until number|nil  for errors about permissions
 ---@field private has_logged boolean|nil
 local Marks = {}
 Marks.__index = Marks
@@ -62,6 +66,14 @@ end
 ---@return boolean
 function M.is_mark(path)
   return path:sub(-#SUFFIX) == SUFFIX
+end
+
+--- Whether a worker has no permission for a task.
+---@param notes table<string, string>|nil
+---@param worker zklua.PoolWorker
+---@return boolean
+function M.is_denied(notes, worker)
+  return notes ~= nil and notes[worker.name .. SUFFIX] == "denied"
 end
 
 --- Returns the workers' levels by name, and the lowest level of a worker that makes the task wait.
@@ -186,7 +198,8 @@ function Marks:has_better(task, word)
   local notes, capable = self.notes_of(task.name) or {}, {}
   notes[self.id .. SUFFIX] = word
   for _, worker in ipairs(self.workers) do
-    capable[#capable + 1] = (worker.kinds[task.kind] or worker.kinds["*"]) and worker or nil
+    local has_handler = worker.kinds[task.kind] or worker.kinds["*"]
+    capable[#capable + 1] = has_handler and not M.is_denied(notes, worker) and worker or nil
   end
   local levels = M.levels(notes, capable)
   return M.has_level_below(levels, levels[self.id] or 0)
@@ -251,6 +264,29 @@ function Marks:pass_on(task, stop)
   end
 end
 
+--- Leaves a task to the other workers after NOAUTH. The caller holds the task's lock, and then releases it.
+---@param task zklua.Placed
+---@param message string
+---@param stop zklua.Flag
+---@return boolean is_marked
+function Marks:deny(task, message, stop)
+  local runtime = self.client.runtime
+  local mark = self:write(task, "denied", "", stop)
+  if not mark then
+    return false
+  elseif runtime:now() >= (self.quiet_until or 0) then
+    self.quiet_until = runtime:now() + RECHECK
+    self.client.connection:log("error", ("cannot run %s: %s. It is left to other workers, and further such tasks are "
+      .. "not reported for %d s"):format(task.name, message, RECHECK))
+  end
+  runtime:daemon(function()
+    if runtime:sleep(RECHECK) and self.marks[task.name] == mark and mark.word == "denied" then
+      self:remove(task.name)
+    end
+  end)
+  return true
+end
+
 --- Returns why a last attempt is likely to fail on this worker, if it is: a mark's word, and when a crash stops being a
 --- reason.
 ---@private
@@ -259,7 +295,7 @@ end
 ---@return string|nil word, number|nil trusted_at
 function Marks:doubt(task, past)
   local mark = self.marks[task.name]
-  if past.is_last and (mark and LEVELS[mark.word] >= LEVELS.failed or past.worker == self.id) then
+  if past.is_last and (mark and (LEVELS[mark.word] or 0) >= LEVELS.failed or past.worker == self.id) then
     return self:is_broken(task) and "broken" or "failed"
   elseif past.is_last and host_of(past.worker) == host_of(self.id) then
     return "host"

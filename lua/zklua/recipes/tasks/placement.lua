@@ -91,7 +91,7 @@ function M.rule(policy, balance)
     for _, worker in ipairs(workers) do
       if worker.name == owner and (worker.most == 0 or not policy and not has_room(worker)) then
         return owner
-      elseif worker.kinds[kind] or worker.kinds["*"] then
+      elseif (worker.kinds[kind] or worker.kinds["*"]) and not marks.is_denied(item.notes, worker) then
         local may_get = balance ~= "joins" or not owner or worker.is_new or worker.name == owner
         capable[#capable + 1] = may_get and worker or nil
         notes = worker.reads_marks and notes or nil -- or that worker and this one could each wait for the other

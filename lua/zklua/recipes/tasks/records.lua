@@ -23,6 +23,7 @@ local status = require "zklua.recipes.tasks.status"
 ---@field _places { task: string, status: string, failed: string, folders: zklua.TaskFolders }
 ---@field _there table<string, boolean>  whether the status and the dead letter exist, by path
 ---@field _noted zklua.TaskStatus|nil
+---@field _has_old_status boolean  the status is another task's, and may have that one's ACL
 ---@field _status_stat zklua.Stat|nil
 ---@field _czxid number  of the task, as last read
 ---@field _tried number  of the task that this attempt is for
@@ -32,14 +33,15 @@ local status = require "zklua.recipes.tasks.status"
 --- Creates `Status` and `Failed`, or restricts them.
 ---@param client zklua.Client
 ---@param folders zklua.TaskFolders
+---@param task zklua.OriginalAcl|nil  that needs them
 ---@return any ok, string|nil message, string|nil code
-local function prepare_folders(client, folders)
+local function prepare_folders(client, folders, task)
   client = parents.client_for(client, false)
-  local ok, message, code = side_folders.prepare(client, folders.status, { deadline = client:never() })
+  local ok, message, code = side_folders.prepare(client, folders.status, task, { deadline = client:never() })
   if not ok then
     return nil, message, code
   end
-  return side_folders.prepare(client, folders.failed, { deadline = client:never() })
+  return side_folders.prepare(client, folders.failed, task, { deadline = client:never() })
 end
 
 -- Reads the task, its ACL and its status. Returns false if the task has gone.
@@ -69,11 +71,12 @@ local function read(self)
   if self._noted and self._noted.of ~= core.format_zxid(self._czxid) then
     self._noted = nil -- of another with this name
   end
+  self._has_old_status = noted ~= nil and not self._noted
   self._original, message, code = acl_reply()
   local acl, folders = self._original and self._original.acl, places.folders
   if acl and not acl_copy.is_open(acl) and not folders.has_restricted_task then
     folders.has_restricted_task = true
-    prepare_folders(client, folders) -- `Tasks` may have been restricted since the worker started
+    prepare_folders(client, folders, self._original) -- `Tasks` may have been restricted since the worker started
   end
   return self._original and true, message, code
 end
@@ -96,6 +99,17 @@ local function original_acl(self, stat)
   self._original = original and (not original.acl or acl_copy.is_open(original.acl)) and original or nil
   local is_gone = original and (original.is_missing or original.stat and original.stat.czxid ~= self._tried)
   return not is_gone and original, message, code
+end
+
+-- Returns the ACL of a status; nil means the client's default. An admin of the task could give itself `w` anyway.
+---@param task zklua.OriginalAcl|false|nil
+---@return zklua.LetteredEntry[]|nil
+local function status_acl(task)
+  local list = {}
+  for _, entry in ipairs(task and not acl_copy.is_open(task.acl) and task.acl or {}) do
+    acl_copy.grant(list, entry, entry.perms .. (entry.perms:find("a") and "w" or ""))
+  end
+  return list[1] and list or nil
 end
 
 -- One attempt of `note`. A result is created and then set, if the ACL allows that: see retention.lua.
@@ -134,12 +148,13 @@ local function write(self, state, data, is_read_only)
     acl_copy.store(transaction, client, { path = places.failed, data = self._data, acl = original.acl,
       exists = self._there[places.failed] }, limit)
   end
-  local acl = original and not acl_copy.is_open(original.acl) and original.acl or nil
-  local is_set = acl and state == "done" and not is_read_only or not acl and self._there[places.status]
-  if acl and self._there[places.status] then
+  local acl, exists = status_acl(original), self._there[places.status]
+  local is_new = acl or not exists or self._has_old_status
+  local is_set = not is_new or acl and state == "done" and not is_read_only
+  if is_new and exists then
     transaction:delete(places.status)
   end
-  if acl or not is_set then
+  if is_new then
     transaction:create(places.status, is_set and "" or data, { acl = acl })
   end
   if is_set then
@@ -152,7 +167,7 @@ local function write(self, state, data, is_read_only)
   elseif code == "NOAUTH" and index and index > 1 then
     message = side_folders.advise(message --[[@as string]], places.folders[state == "failed" and "failed" or "status"])
   elseif code == "NONODE" and index and index > 1 then -- the folders may have been deleted
-    local made, why, what = prepare_folders(client, places.folders)
+    local made, why, what = prepare_folders(client, places.folders, original)
     if not made then
       return nil, why, what
     end
@@ -174,7 +189,7 @@ local function note(self, state, tries, reason, text, zeros)
   while true do
     local ok, message, code = write(self, state, data)
     if ok then
-      self._there[places.status] = true
+      self._there[places.status], self._has_old_status = true, false
       return true
     elseif not CHANGED[code] and not retry.PASSING[code] then
       return ok, message, code
