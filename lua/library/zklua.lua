@@ -5571,10 +5571,9 @@ function MemberGroup:join(name, data, options) end
 ---@return zklua.Code|nil code  error code
 function MemberGroup:members(options) end
 
---- Returns a stream of member lists, each as `group:members` returns it, but without unreadable members.
---- The current list comes first, and a new one
---- after members have joined, left or changed their data. Intermediate lists can be skipped, but the latest one never
---- is. So a member that joins and leaves quickly may not appear at all.
+--- Returns a stream of member lists, each as `group:members` returns it, but without unreadable members. The current
+--- list comes first, and a new one after members have joined, left or changed their data. Intermediate lists can be
+--- skipped, but the latest one never is. So a member that joins and leaves quickly may not appear at all.
 ---
 --- ```lua
 --- local group = c:group("/servers/web")
@@ -7105,8 +7104,9 @@ function Tasks:result(name, options) end
 --- to 20,000, within 16 MiB of data and 512 KiB of names, and always at least 1,000. The limit on names lets Java
 --- clients list `PATH/Status`; it matters for kinds of more than 11 bytes.
 ---
---- One worker cleans up when the pool has started half as many tasks as the last cleanup kept, and at least 1,000. Each
---- worker checks that when it starts and after every 50 tasks, so with N workers the pool can hold about
+--- One worker cleans up when the pool has started half as many tasks as the last cleanup kept, and at least 1,000. For
+--- that count, each report and the end of a task with a restricted ACL are further starts. Each worker checks
+--- the count when it starts and after every 50 tasks, so with N workers the pool can hold about
 --- 30,000 + 50 × N results. A worker cleans up sooner if it has stored 1,000 results that take half of a limit. The
 --- workers keep the schedule in the data of `PATH/Status`; without permission to write it, each one cleans up.
 ---

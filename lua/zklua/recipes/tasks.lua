@@ -251,15 +251,18 @@ local function create_folders(self)
   local client = self._client
   local limit = client:limits({ deadline = client:never() })
   local ok, message, code = client:exists(self.Tasks, limit)
-  if ok == false and select(3, restricted_root(client, { self._path, self.Tasks }, "work", limit)) == "NOAUTH" then
-    return true
-  elseif not ok then
-    ok, message, code = client:ensure(self.Tasks, limit)
+  if ok == false then
+    ok, message, code = restricted_root(client, { self._path, self.Tasks }, "work", limit)
+    if ok then
+      ok, message, code = client:ensure(self.Tasks, limit)
+      if not ok then
+        return nil, message, code
+      end
+    end
   end
-  if not ok then
-    return nil, message, code
+  if ok then
+    ok, message, code = records.prepare_folders(client, self._folders)
   end
-  ok, message, code = records.prepare_folders(client, self._folders)
   if ok or code == "NOAUTH" then
     return true
   end

@@ -60,6 +60,17 @@ describe("what is held", function()
     assert.equal("/jobs", data.inspect[1].dead_letters_of)
   end)
 
+  it("marks a dead letter that it may not read, and reports it as left by a retry of all", function()
+    local dead_letters, page = require("zklua.cli.page.dead_letters"), { client = desk.client, write = true }
+    local jobs = desk.client:queue("/jobs")
+    assert(jobs:put("x") and assert(jobs:take()):fail("no"))
+    assert(desk.client:set_acl("/jobs-failed/qn-0000000000", zk.acl.world("w")))
+    assert.same({ { name = "qn-0000000000", path = "/jobs-failed/qn-0000000000", unreadable = true } },
+      assert(dead_letters.list(page, { queue = "/jobs", from = "0" })).letters)
+    local result = assert(dead_letters.handle(page, '{"action":"retry_all","queue":"/jobs","yes":true}'))
+    assert.same({ 0, 1 }, { result.retried, result.left })
+  end)
+
   it("counts a delayed item as ready when it is due, although nothing was written #heavy", function()
     assert(desk.client:create("/jobs", ""))
     assert(desk.client:create(("/jobs/|%011X|qn-"):format((os.time() + 2) * 1000), "", { sequential = true }))

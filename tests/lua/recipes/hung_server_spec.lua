@@ -109,10 +109,10 @@ describe("a write that would fail with CONNECTIONLOSS waits for a slow server:",
     set_acl = function(c) return c:set_acl("/n", "open") end,
     commit = function(c) return c:transaction():set("/n", "a"):commit() end,
     ["a fenced write"] = function(_, held) return held:set("/n", "a") end,
-    put = function(c) return c:queue("/n"):put("a") end,
-    submit = function(c) return c:tasks("/n"):submit("job") end,
+    put = function(c, _, skip) return skip() and c:queue("/n"):put("a") end,
+    submit = function(c, _, skip) return skip() and c:tasks("/n"):submit("job") end,
     update = function(c, _, skip) return skip() and c:update("/n", function() return "a" end) end,
-    append = function(c, _, skip) return skip() and c:journal("/n"):append("a") end,
+    append = function(c, _, skip) return skip(3) and c:journal("/n"):append("a") end,
     ["ensure with fail_fast"] = function(c, _, skip) return skip() and c:ensure("/new", { fail_fast = true }) end,
   }) do
     it(name, function()
@@ -127,7 +127,7 @@ describe("a write that would fail with CONNECTIONLOSS waits for a slow server:",
           return true
         end
         local began = hang_at(1) and zk.now()
-        assert(write(c, held, function() return hang_at(2) end)) -- some read first
+        assert(write(c, held, function(nth) return hang_at(nth or 2) end)) -- some read first
         assert(zk.now() - began >= HANG)
         off()
       end)

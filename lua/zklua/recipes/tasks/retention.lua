@@ -4,6 +4,7 @@
 --- half as many tasks as it has kept, and only one worker does it: a task then costs about three reads, whatever the
 --- number of results and workers. The workers agree through the data of Status, "cleanup=N": a cleanup is due when N
 --- children have been created there. A worker that may not write it, or finds other data, keeps its own schedule.
+--- Each write of a restricted status creates a child, so those reads are then for each write, not for each task.
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local ledger = require "zklua.recipes.tasks.ledger"
