@@ -130,6 +130,8 @@ static void describe_context(struct zkl_tls_context *context, struct zkl_credent
     zkl_tls_find_dates(context, NULL, time(NULL), &dates);
     credential->expires = dates.of[ZKL_TLS_CERTIFICATE].expires;
     credential->is_expiring = dates.of[ZKL_TLS_CERTIFICATE].is_near;
+    const struct zkl_tls_date *list = &dates.of[ZKL_TLS_CRL];
+    if (list->is_near && list->expires <= time(NULL)) strcpy(credential->expired_list, list->name);
     zkl_tls_unusable_ciphers(context, ciphers, CIPHERS_SIZE);
     if (ciphers[0] != '\0') credential->unusable_ciphers = ciphers;
 }

@@ -15,6 +15,7 @@ struct zkl_credential {
     const char *unusable_ciphers; /* configured cipher suites that are never selected; or NULL */
     int64_t expires;       /* seconds since 1970; 0: no certificate */
     bool is_expiring;      /* a running server would report that date as near */
+    char expired_list[ZKL_TLS_NAMES_SIZE]; /* the CA of an expired CRL in the trust store; or "" */
 };
 
 /* A finding about the certificates of a TLS port, as `preflight` prints it. */

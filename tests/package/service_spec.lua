@@ -1,7 +1,9 @@
 -- The unit, the guide's overrides and the package's scripts, with the mounts and variables that systemd would set up.
 -- The optional job `systemd` tests them on a booted system.
 local capabilities = require("support.capabilities")
+local certificates = require("support.certificates")
 local files = require("support.file")
+local ports = require("support.ports")
 local program = require("support.program")
 local roots = require("support.root")
 
@@ -234,10 +236,55 @@ describe("as a service #once,", function()
       assert.equal("", sh("grep -q =xxxx /proc/$(cat /pid)/cmdline; zklua server --check-restart $(cat /pid)"))
     end)
 
+    it("does not restart a server into TLS settings that reject every client or member", function()
+      local made, member_ports = certificates.new(), ports.reserve(2)
+      finally(function() made:remove() end)
+      made:dated_authority("sub", { by = "ca", from = -1, to = 30 })
+      made:issue("own", { by = "sub", hosts = "IP:127.0.0.1" })
+      made:crl("current", "sub", -1, 30)
+      made:crl("expired", "sub", -9, -1)
+      made:revoke("sub")
+      assert(os.execute(("cp -r '%s' '%s/tls'"):format(made.directory, root.path)))
+      sh([[cd /tls; umask 077; cat own.key own.pem sub.pem >keys; cat ca.pem ca.crl >revoked; echo 1 >myid
+        for list in current expired; do
+          mkdir $list; cp sub.pem $list.pem $list; openssl rehash $list
+        done]])
+      serve(with_cfg("dataDir=/data"))
+      local CLIENTS = "dataDir=/data secureClientPort=0 ssl.keyStore.location=/tls/keys"
+      local MEMBERS = ("dataDir=/tls standaloneEnabled=false server.1=127.0.0.1:%d:%d sslQuorum=true "
+        .. "ssl.quorum.keyStore.location=/tls/keys ssl.quorum.trustStore.location=/tls/")
+        :format(member_ports[1], member_ports[2])
+      for settings, reason in pairs({
+        [CLIENTS] = "client%-tls: .*set ssl.trustStore.location",
+        [CLIENTS .. " ssl.trustStore.location=/tls/expired"] = "client%-tls: .*CN=sub.* has expired.*replace",
+        [MEMBERS .. "expired"] = "quorum%-tls: .*CN=sub.* has expired.*replace",
+        [MEMBERS .. "revoked"] = "quorum%-tls: .*revoked.*replace",
+      }) do
+        with_cfg(settings)
+        assert_left_running(reason)
+      end
+      for _, settings in ipairs({ CLIENTS .. " ssl.clientAuth=none", CLIENTS .. " ssl.trustStore.location=/tls/current",
+        MEMBERS .. "current", MEMBERS .. "ca.pem" }) do
+        with_cfg(settings)
+        sh("zklua server --check-restart $(cat /pid)")
+      end
+    end)
+
+    it("names preflight for a hidden password that it cannot find", function()
+      serve(with_cfg("dataDir=/data"):gsub("server", "server -Dzookeeper.ssl.keyStore.password=secret") .. "")
+      assert_left_running("hidden the value of %-Dzookeeper.ssl.keyStore.password.*zklua preflight ZOO.CFG")
+    end)
+
+    it("has nothing to check for the server of local:", function()
+      server = start("echo $$ >/pid; echo started; exec zklua server --local /local")
+      server:says("started")
+      assert.equal("", sh("until [ -S /local/sock ]; do sleep 0.01; done; zklua server --check-restart $(cat /pid)"))
+    end)
+
     it("does not restart a server that it cannot check", function()
       server = start("echo $$ >/pid; echo started; exec sleep 600")
       server:says("started")
-      assert_left_running("its command is not `zklua server`")
+      assert_left_running("its command is not `zklua server`.*zklua preflight ZOO.CFG")
     end)
 
     it("restarts a server in the shared /tmp", function()

@@ -288,15 +288,32 @@ int zkl_plan_serve(const struct zkl_plan *plan)
     return zkl_plan_run(plan, serve, &(struct start) { plan });
 }
 
-static void on_credential(void *status, const struct zkl_credential *credential)
+/* A trust store may list only the other members, and their lists may have another name for this one. */
+static void on_credential(void *user, const struct zkl_credential *credential)
 {
-    if (credential->problem != NULL)
-        *(int *)status = zkl_fail("%s: %s", credential->use, credential->problem);
+    int *status = user;
+    if (credential->problem != NULL) {
+        *status = zkl_fail("%s: %s", credential->use, credential->problem);
+    } else if (credential->expired_list[0] != '\0') {
+        *status = zkl_fail("%s: the revocation list (CRL) of %s has expired, so its certificates "
+                           "would be rejected: replace the list in the trust store",
+                           credential->use, credential->expired_list);
+    } else if (credential->handshake != NULL && !credential->is_untrusted &&
+               !credential->is_wrong_host) {
+        *status = zkl_fail("%s: a member with these settings would reject this member: %s; replace "
+                           "the certificates in %s, or correct the trust store",
+                           credential->use, credential->handshake, credential->file);
+    }
 }
 
 static int start_dry(const struct zkl_serve_options *options, void *)
 {
     int status = ZKL_EXIT_OK;
+    const struct zkl_tls_options *tls = options->tls;
+    if (tls != NULL && tls->verify == ZKL_TLS_REQUIRED && tls->ca == NULL) {
+        status = zkl_fail("client-tls: every TLS client would be rejected: set "
+                          "ssl.trustStore.location, or ssl.clientAuth=none");
+    }
     zkl_dry_start(options, &(struct zkl_dry_start_report) { on_credential, NULL, &status });
     return status;
 }

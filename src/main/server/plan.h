@@ -44,7 +44,8 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user);
 /* Until a signal, or the disk, ends it. An exit status. */
 int zkl_plan_serve(const struct zkl_plan *plan);
 
-/* Opens the TLS and JAAS files as zkl_plan_serve would, but no port and no data. An exit status. */
+/* Opens the TLS and JAAS files as zkl_plan_serve would, but no port and no data. Also fails for TLS
+ * settings with which the server would start, and reject its clients or members. An exit status. */
 int zkl_plan_check(const struct zkl_plan *plan);
 
 #endif

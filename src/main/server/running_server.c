@@ -13,7 +13,10 @@
 #include <unistd.h>
 
 #include "host/input_file.h"
+#include "main/config/cfg_secrets.h"
 #include "main/server/errors.h"
+
+#define USE_PREFLIGHT "run `zklua preflight ZOO.CFG`"
 
 enum { TEXT_MAX = 1024 * 1024, WORDS_MAX = 4096 };
 
@@ -60,20 +63,22 @@ static bool enter(char *status)
 }
 
 /* A server overwrites the password in -DNAME=PASSWORD with x. A unit has it in a variable too, such as
- * JAVA_OPTS. */
-static void restore_password(char *word)
+ * JAVA_OPTS. false: none has it, and the error was printed. */
+static bool restore_password(char *word)
 {
     size_t size = strlen(word), kept = strcspn(word, "=") + 1;
     if (strncmp(word, "-D", 2) != 0 || kept >= size || strspn(word + kept, "x") != size - kept)
-        return;
+        return true;
     for (char **each = environ; *each != NULL; each++) {
         const char *found = memmem(*each, strlen(*each), word, kept);
         if (found == NULL || strcspn(found, " \t\n") != size) continue;
         memcpy(word, found, size);
-        return;
+        return true;
     }
-    zkl_complain("note: the server has hidden the value of %.*s, so it cannot be checked",
-                 (int)kept - 1, word);
+    return !zkl_cfg_may_be_secret(word) ||
+           zkl_complain("cannot check this server: it has hidden the value of %.*s; " USE_PREFLIGHT
+                        " with its flags in JVMFLAGS",
+                        (int)kept - 1, word);
 }
 
 char **zkl_running_server_adopt(const char *pid, int *argc)
@@ -83,20 +88,24 @@ char **zkl_running_server_adopt(const char *pid, int *argc)
     snprintf(name, sizeof name, "/proc/%s", pid);
     int count = chdir(name) == 0 ? read_words("cmdline", arguments) : 0;
     if (count > 0 && (count < 2 || strcmp(arguments[1], "server") != 0)) {
-        zkl_complain("cannot check process %s: its command is not `zklua server`", pid);
+        zkl_complain("cannot check process %s: its command is not `zklua server`; " USE_PREFLIGHT,
+                     pid);
         return NULL;
     }
     if (count == 0 || (read_words("environ", variables) == 0 && errno != ENODATA) ||
         read_words("status", status) == 0 || !enter(status[0])) {
-        zkl_complain("cannot check process %s: %s; as root, name a running server", pid,
-                     strerror(errno));
+        zkl_complain(
+            "cannot check process %s: %s; as root, name a running server, or " USE_PREFLIGHT, pid,
+            strerror(errno));
         return NULL;
     }
     environ = variables;
     const char *main_pid = getenv("SYSTEMD_EXEC_PID");
     snprintf(name, sizeof name, "%ld", (long)getpid());
     if (main_pid == NULL || strcmp(main_pid, pid) == 0) setenv("SYSTEMD_EXEC_PID", name, 1);
-    for (int i = 2; i < count; i++) restore_password(arguments[i]);
+    for (int i = 2; i < count; i++) {
+        if (!restore_password(arguments[i])) return NULL;
+    }
     *argc = count - 1;
     return arguments + 1;
 }

@@ -514,6 +514,7 @@ int zkl_server_main(int argc, char **argv)
         zkl_pipe_limit_waits();
         argv = zkl_running_server_adopt(argv[2], &argc);
         if (argv == NULL) return ZKL_EXIT_FAILED;
+        if (has_word(argc, argv, "--local")) return ZKL_EXIT_OK; /* it has no settings to check */
     }
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
@@ -535,7 +536,7 @@ int zkl_server_main(int argc, char **argv)
     if (!only_checks && has_word(argc, argv, "--ensemble")) return run_playground(argc, argv);
     struct zkl_plan *plan = calloc(1, sizeof *plan);
     if (plan == NULL) return zkl_fail("cannot start: %s", strerror(ENOMEM));
-    if (!only_checks && argc > 1 && strcmp(argv[1], "--local") == 0) {
+    if (argc > 1 && strcmp(argv[1], "--local") == 0) {
         status = run_local(argc, argv, plan);
     } else {
         status = zkl_names_zoo_cfg(argc, argv) ? plan_zoo_cfg(argc, argv, plan)
