@@ -49,8 +49,8 @@ int zkl_store_epochs(struct zkl_store *store, const struct zkl_held *held,
                               &store->epochs.current_epoch);
     }
     store->failure = status;
-    if (status == 0 && store->initializes && held->current_epoch > 0) {
-        store->initializes = false;
+    if (status == 0 && store->awaits_first_sync && held->current_epoch > 0) {
+        store->awaits_first_sync = false;
         return store->failure = zkl_initialize_remove(&store->place, report);
     }
     if (status == 0) return 0;

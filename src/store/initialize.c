@@ -27,11 +27,10 @@ static int find(const struct zkl_place *place, char directory[ZKL_DIRECTORY_SIZE
     const struct zkl_files *files = place->files;
     for (int i = 0; i < (place->apart ? 2 : 1); i++) {
         configured(i == 0 ? place->data : place->log, directory);
-        int file = files->open(files->context, directory, NAME, ZKL_OPEN_READ);
-        if (file == -ENOENT) continue;
-        if (file < 0) return zkl_failed(report, file, "cannot read %s/" NAME, directory);
-        files->close(files->context, file);
-        return 1;
+        int64_t bytes, age_ms;
+        int status = files->weigh(files->context, directory, NAME, &bytes, &age_ms);
+        if (status == -ENOENT) continue;
+        return status == 0 ? 1 : zkl_failed(report, status, "cannot access %s/" NAME, directory);
     }
     return 0;
 }
@@ -44,11 +43,14 @@ int zkl_initialize_read(struct zkl_store *store, struct zkl_held *held, bool is_
     int found = find(&store->place, directory, report);
     if (found < 0) return found;
     store->initializes = found && is_empty && (store->needs_initialize || !is_new);
+    store->awaits_first_sync = is_empty;
     if (found && !store->initializes) {
+        int status = zkl_initialize_remove(&store->place, report);
+        if (status != 0) return is_empty ? status : 0; /* the report is then a warning */
         zkl_warn(report, "removed %s/" NAME ", which counts only %s", directory,
                  is_empty ? "after a first start, or with db.autocreate=false"
                           : "for a server without data");
-        return zkl_initialize_remove(&store->place, report);
+        return 0;
     }
     if (found || !is_empty || !store->needs_initialize) return 0;
     held->zxid = -1;

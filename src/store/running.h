@@ -35,7 +35,8 @@ struct zkl_store {
     struct zkl_purger log_purger;
     struct zkl_held epochs; /* as they were written last; -1: not yet */
     bool needs_initialize;  /* see zkl_store_options */
-    bool initializes;       /* the file `initialize` counts, and is still to be removed */
+    bool initializes;       /* the file `initialize` counts */
+    bool awaits_first_sync; /* the member started empty; `initialize` can appear until then */
     int failure;            /* of the log: it is never written again */
     /* The thread of sync_mark. It also uses mark.file, which is open once mark_unsynced was set. */
     atomic_bool mark_unsynced;

@@ -89,6 +89,19 @@ static void say_barred(const struct zkl_member *member, struct zkl_words *words)
     }
 }
 
+/* The file `initialize` does not help where a leader is known. */
+static void say_wait(const struct zkl_voting *voting, struct zkl_words *words)
+{
+    zkl_words_put(words, "; this server has no data and does not vote, because a missing voter may "
+                         "have the only copy of acknowledged writes; start the missing voters");
+    for (size_t i = 0; i < voting->voter_count; i++) {
+        const struct zkl_voter *voter = &voting->voters[i];
+        if (voter->speaks && voter->said.state != ZKL_VOTER_LOOKING) return;
+    }
+    zkl_words_put(words, "; if one is lost for good, accept that loss: create the file initialize "
+                         "in this server's dataDir, and restart it");
+}
+
 static const char *trouble_of(const struct zkl_contact *contact)
 {
     if (contact->trouble != NULL) return contact->trouble;
@@ -117,22 +130,19 @@ size_t zkl_election_why(const struct zkl_member *member, bool for_log, char *tex
         say_name(member, contact, &words);
         say_reason(for_log ? ": " : " ", trouble_of(contact), for_log, &words);
     }
+    bool never_votes = member->held.zxid == -1 && !member->observer; /* db.autocreate=false */
+    bool waits = zkl_voting_waits(&election->voting) ||
+                 (never_votes && election->voting.is_old && answers < election->voting.voter_count);
     if (election->abstention == ZKL_FAILED_TERMS) {
         say_reason("; ", "this server won twice without serving, and lets the others elect",
                    for_log, &words);
-    } else if (member->held.zxid == -1 && !member->observer) {
+    } else if (never_votes && !waits) {
         say_reason("; ", "the disk here is empty, so that the others have to elect", for_log,
                    &words);
     }
     say_abstentions(member, &words);
     say_barred(member, &words);
     say_objections(member, for_log, &words);
-    if (zkl_voting_waits(&election->voting)) {
-        zkl_words_put(&words,
-                      "; this server has no data and does not vote, because a missing voter may "
-                      "have the only copy of acknowledged writes; start the missing voters; if one "
-                      "is lost for good, accept that loss: create the file initialize in this "
-                      "server's dataDir, and restart it");
-    }
+    if (waits) say_wait(&election->voting, &words);
     return words.size;
 }

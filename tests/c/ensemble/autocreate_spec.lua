@@ -7,7 +7,7 @@ local program = require("support.program")
 local uv = require("luv")
 
 local VOTERS = { 1, 2, 3 }
-local ABSTAINS = "the disk here is empty"
+local WAITS = "this server has no data and does not vote"
 
 describe("an empty member with db.autocreate=false #once", function()
   local servers
@@ -46,16 +46,17 @@ describe("an empty member with db.autocreate=false #once", function()
     servers:start(3, VOTERS)
     for _ = 1, 2 do -- the second start finds the files of the first
       servers:start(2, VOTERS):says("create the file %S+/2/initialize", "stderr")
-      servers:await(2, ABSTAINS)
+      servers:await(2, WAITS .. ".*accept that loss: create the file initialize")
     end
+    file.write(marker(2), "") -- the missing voter returns before the restart
     servers:start(1, VOTERS)
     assert.are.equal(1, servers:leader(VOTERS))
+    assert.is_nil((uv.fs_stat(marker(2))))
     assert.matches("^data", servers:run(2, "get", "/acknowledged").stdout)
   end)
 end)
 
 describe("an empty member with the default settings #once", function()
-  local WAITS = "this server has no data and does not vote"
   local servers
 
   before_each(function()
@@ -87,7 +88,7 @@ describe("an empty member with the default settings #once", function()
       local result = program.run({ program.zklua(), "-s", servers:address(2) .. "," .. servers:address(3), command })
       assert.matches(WAITS .. ".*create the file initialize", ((result.stdout .. result.stderr):gsub("%s+", " ")))
     end
-    file.write(marker, "")
+    assert(os.execute(("mkfifo -m 0 '%s'"):format(marker))) -- not even root can read it
     servers:start(2, VOTERS)
     assert.are.equal(3, servers:leader({ 2, 3 }))
     assert.matches("^data", servers:run(2, "get", "/kept").stdout)
@@ -95,7 +96,10 @@ describe("an empty member with the default settings #once", function()
 
     file.write(marker, "")
     servers:start(2, VOTERS):says("removed %S+/initialize, which counts only for a server without data", "stderr")
+    assert(uv.fs_mkdir(marker, tonumber("700", 8)))
+    servers:start(2, VOTERS):says("warn +cannot remove %S+/initialize", "stderr")
     servers:leader({ 2, 3 })
+    assert(uv.fs_rmdir(marker))
     file.write(marker, "")
     start_empty():says("removed %S+/initialize, which counts only after a first start", "stderr")
     servers:await(2, WAITS)

@@ -394,7 +394,9 @@ describe("the election port", function()
       }) do
         it(("%s if the third voter %s"):format(case[2] == ABSTAINS and "not" or "for the best", case[1]), function()
           assert.equal(case[2], vote_after(case[3], case[4]))
-          assert.equal(case[2] == ABSTAINS, port:why():find("create the file initialize", 1, true) ~= nil)
+          local waits, knows_leader = case[2] == ABSTAINS, (case[4] or case[3] or {}).state ~= nil
+          assert.equal(waits, port:why():find("start the missing voters", 1, true) ~= nil)
+          assert.equal(waits and not knows_leader, port:why():find("create the file initialize", 1, true) ~= nil)
         end)
       end
 
