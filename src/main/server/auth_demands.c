@@ -230,16 +230,14 @@ static enum fate judge(const struct zkl_plan *plan, const struct demand *demand,
     enum state state = demand->state(plan);
     if (state == REQUIRED || state == COVERED) return MET;
     if (is_turned_off(plan, demand) && !was_required_despite_off(entry)) return TURNED_OFF;
-    if (state == UNUSED) return KEPT;
-    /* Options cannot express most demands, so any authentication is accepted for one start. */
-    bool has_other = plan->cfg_name == NULL && zkl_auth_is_required(plan);
-    return has_other && demand->state != admin_certificates ? KEPT : MISSING;
+    return state == UNUSED ? KEPT : MISSING;
 }
 
 /* The port may come from a server.N line, without the key. */
 static const char *setting_of(const struct demand *demand)
 {
     if (demand->state == passwords) return "digestUsersFile or --password-file";
+    if (demand->state == own_authority) return "ssl.trustStore.location or --ca";
     return demand->state == certificates ? "TLS on every client port" : demand->key;
 }
 
