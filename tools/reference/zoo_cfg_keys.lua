@@ -71,7 +71,8 @@ M.APPLIED = {
       .. "`jute.maxbuffer`.", default = "`jute.maxbuffer`" },
     { "memoryLimitInMb", "zklua only. Limit on the server's total memory in MiB; 0 means no limit." },
     { "enforceQuota", "Reject writes that exceed a hard quota with `QUOTAEXCEEDED`. In an ensemble, the leader's "
-      .. "value applies. Any client can read a server's value from the virtual node `/zookeeper/enforceQuota`." },
+      .. "value applies. Any client can read a server's value from the virtual node `/zookeeper/enforceQuota`, "
+      .. "unless a real node has that path." },
   } },
   { title = "Storage and retention", rows = {
     { "dataDir", "Directory for snapshots, `myid` and, by default, transaction logs."

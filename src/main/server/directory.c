@@ -40,6 +40,8 @@ static void take_setting(struct zkl_directory *directory, const char *key, const
         directory->options.trust_empty_snapshot = strcasecmp(value, "true") == 0;
     } else if (strcmp(key, "digest.enabled") == 0) {
         directory->options.omits_digest = strcasecmp(value, "true") != 0;
+    } else if (strcmp(key, "enforceQuota") == 0) {
+        directory->enforces_quotas = strcasecmp(value, "true") == 0;
     } else if (strncmp(key, "server.", strlen("server.")) != 0 &&
                strcmp(key, "standaloneEnabled") != 0 && strcmp(key, "clientPort") != 0 &&
                strcmp(key, "extendedTypesEnabled") != 0) {
@@ -137,6 +139,7 @@ static int use_directory(struct zkl_directory *directory, const char *name)
     if (strlen(name) >= sizeof directory->data)
         return zkl_fail("%s: %s", name, strerror(ENAMETOOLONG));
     strcpy(directory->data, name);
+    directory->enforces_quotas = true;
     if (zkl_store_complete(&directory->options, &report) == 0) return ZKL_EXIT_OK;
     return zkl_fail("%s: %s", name, report.text);
 }

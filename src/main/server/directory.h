@@ -18,6 +18,7 @@ struct zkl_directory {
     char data[ZKL_ZOO_CFG_PATH_MAX];
     char log[ZKL_ZOO_CFG_PATH_MAX]; /* "": the same */
     char dynamic_file[ZKL_ZOO_CFG_PATH_MAX]; /* "": none */
+    bool enforces_quotas;                    /* a server without a zoo.cfg does */
     char other_keys[1024]; /* "tickTime, jute.maxbuffer": the settings that describe the server */
 };
 /* `name` is a directory, or a zoo.cfg that names it. An exit status; it was said what is wrong. */

@@ -35,7 +35,7 @@ struct member {
 };
 
 struct export {
-    const char *source; /* the data directory */
+    const struct zkl_directory *source;
     struct member members[MEMBERS_MAX];
     size_t count;
     char out[PATH_MAX]; /* absolute: zoo.cfg names directories by it */
@@ -167,7 +167,6 @@ static bool write_config(const struct export *export, size_t index)
         "initLimit=10\n"
         "syncLimit=5\n"
         "extendedTypesEnabled=true\n"
-        "enforceQuota=true\n"
         "# Purge old snapshots and logs, as `zklua server --data` does, so the disk does not "
         "fill.\n"
         "autopurge.purgeInterval=1\n"
@@ -185,7 +184,8 @@ static bool write_config(const struct export *export, size_t index)
     }
     FILE *file = fopen(name, "wx");
     if (file == NULL) return zkl_complain("cannot create %s: %s", name, strerror(errno));
-    fprintf(file, "%sdataDir=%s\nclientPort=%d\n", head, escaped,
+    fprintf(file, "%senforceQuota=%s\ndataDir=%s\nclientPort=%d\n", head,
+            export->source->enforces_quotas ? "true" : "false", escaped,
             export->members[index].ports[0]);
     for (size_t i = 0; i < export->count; i++) {
         const struct member *member = &export->members[i];
@@ -205,7 +205,7 @@ static bool make_folder(const struct export *export, size_t index)
     snprintf(id, sizeof id, "%zu\n", index + 1);
     return put_name(name, export, index, "%s", "") && make_directory(name) &&
            put_name(name, export, index, "/data") && make_directory(name) &&
-           zkl_auth_record_copy(export->source, name) &&
+           zkl_auth_record_copy(export->source->data, name) &&
            put_name(name, export, index, "/data/version-2") && make_directory(name) &&
            put_name(name, export, index, "/data/myid") && write_text(name, id) &&
            write_config(export, index);
@@ -359,7 +359,7 @@ static int export_directory(struct export *export, const char *name, const char 
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow is a failed write, which is told */
     bool done = zkl_store_read(&directory.options, server, &report) == 0;
     if (report.text[0] != '\0') zkl_complain("%s: %s", name, report.text);
-    export->source = directory.data;
+    export->source = &directory;
     done = done && make_all(export, server, out);
     if (done) print_next_steps(export, server);
     if (done && directory.other_keys[0] != '\0') {

@@ -365,6 +365,17 @@ describe("zklua server", function()
     assert.equal(0, run("--check", dir .. "/ensemble/server.3/zoo.cfg").code)
   end)
 
+  it("is converted to an ensemble that enforces quotas only if its server did", function()
+    assert.equal(0, serve("/quotas"):stop().code)
+    for i, case in ipairs({ { "/quotas", "true" }, { "/zoo.cfg", "false", "" },
+      { "/zoo.cfg", "false", "enforceQuota=false" }, { "/zoo.cfg", "true", "enforceQuota=true" } }) do
+      write(dir .. "/zoo.cfg", ("dataDir=%s/quotas\n%s\n"):format(dir, case[3] or ""))
+      local result = run("--to-ensemble", "zk1,zk2", dir .. case[1], dir .. "/out" .. i)
+      assert.same({ 0, "" }, { result.code, result.stderr })
+      assert.equal(case[2], read(("%s/out%d/server.1/zoo.cfg"):format(dir, i)):match("enforceQuota=(%a+)"))
+    end
+  end)
+
   describe("whose logs are kept apart", function()
     local commands = {
       { "--check" }, { "--salvage", nil, "/out" }, { "--to-ensemble", "zk1,zk2,zk3", "/out" },

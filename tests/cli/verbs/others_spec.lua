@@ -182,7 +182,10 @@ describe("verbs about quotas", function()
     local outcome, stderr = try(f.server.connect_string)
     assert.same({ rejects = false, notes = 1 }, outcome)
     assert.matches("this server does not enforce it", stderr)
-    assert(f.client:delete("/hard/2") and f.client:delete("/hard/1"))
+    assert(f.client:create("/zookeeper/enforceQuota", "true")) -- a client's node is no report of the server
+    assert.matches("does not report whether",
+      program.run({ program.zklua(), "-s", f.server.connect_string, "setquota", "-N", "2", "/hard" }).stderr)
+    assert(f.client:delete("/hard/2") and f.client:delete("/hard/1") and f.client:delete("/zookeeper/enforceQuota"))
     f.start("enforceQuota=true")
     assert.same({ rejects = true, notes = 0 }, (try(f.server.connect_string)))
   end)

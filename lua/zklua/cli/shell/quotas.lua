@@ -61,7 +61,10 @@ end
 ---@param client zklua.Client
 ---@return boolean|nil
 function M.are_enforced(client)
-  return ({ ["true"] = true, ["false"] = false })[client:get("/zookeeper/enforceQuota") or ""]
+  local value, stat = client:get("/zookeeper/enforceQuota")
+  if value and stat.czxid == 0 then -- a node that a client has created hides the virtual one
+    return value == "true"
+  end
 end
 
 --- The node above or below `path` that has a quota: servers count for one of them only. nil: none.

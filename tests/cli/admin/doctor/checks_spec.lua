@@ -655,7 +655,8 @@ describe("a finding that depends on a setting, version or role", function()
     { "size", "an unknown limit", "^soon: .*unless jute.maxbuffer", {}, { path = "/a", data_length = 9e5 } },
     { "size", "a node above the default", "^note: .*has been raised", {}, { path = "/a", data_length = 2e6 } },
     { "quotas", "enforced", "^now: .*: writes are rejected %->", { enforces_quotas = true } },
-    { "quotas", "not enforced", "^soon: uses 5 of 5 nodes of its quota %->", { enforces_quotas = false } },
+    { "quotas", "not enforced", "^soon: uses 5 of 5 nodes of its quota, which is not enforced.*enforceQuota=true",
+      { enforces_quotas = false } },
     { "quotas", "enforcement unknown", "rejected if the servers have enforceQuota=true", {} },
   })
 

@@ -147,7 +147,8 @@ return {
           local full, rejects = worst.part >= 1, worst.is_hard and nodes.enforces_quotas ~= false
           tell(full and rejects and "now" or "soon", ("uses %s of %s %s of its quota%s%s"):format(
             when.count(worst.used), when.count(worst.limit), worst.name,
-            rejects and (full and ": writes are rejected" or "; at the limit, writes are rejected") or "",
+            rejects and (full and ": writes are rejected" or "; at the limit, writes are rejected")
+              or worst.is_hard and ", which is not enforced without enforceQuota=true" or "",
             rejects and not nodes.enforces_quotas and " if the servers have enforceQuota=true" or ""),
             "check the usage with `zklua du " .. quota.path .. "`, or raise the quota with `zklua setquota`",
             quota.path)
