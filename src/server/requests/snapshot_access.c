@@ -32,7 +32,8 @@ static const struct zkl_http_refusal
                  "header 'Host: localhost' or use the server's IP address, and send no Origin" },
     UNVERIFIED = { 401,
                    "authentication required to list paths: send the header 'Authorization: digest "
-                   "USER:PASSWORD' of a superuser or of a user in the server's password file" },
+                   "USER:PASSWORD' of a superuser or of a user in the server's password file; "
+                   "if it has neither, add --password-file or digestUsersFile" },
     THROTTLED = { 429, "too many failed attempts from this address: try again in a second" },
     NO_MEMORY = { 503, "out of memory: try again later" };
 

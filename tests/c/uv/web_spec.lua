@@ -257,7 +257,8 @@ describe("the HTTP of a server that requires authentication", function()
       refused[#refused + 1] = response.status ~= 200 and name or nil
     end
     assert.same({ "wchc", "wchp", "dump;x", "./dump?x", "dump", "watches", "watches_by_path" }, refused)
-    assert.matches("Authorization: digest USER:PASSWORD", json.decode(f.http:get("/commands/dump").body).error)
+    assert.matches("Authorization: digest USER:PASSWORD.*add %-%-password%-file",
+      json.decode(f.http:get("/commands/dump").body).error)
     local metrics = visitor.at(tonumber(f.server:logs("admin HTTP server listening at [^\n]*:(%d+)\n"))):get("/metrics")
     assert.matches("znode_count", metrics.body)
     assert.not_matches("private-name", metrics.body, 1, true)
