@@ -455,6 +455,11 @@ describe("the container #once", function()
       assert.equal("yes\n", members[2]:start():wait_until_serving():zklua("get", "/kept"))
     end)
 
+    it("turns the AdminServer off and purging on in compose.yml, whatever the image's defaults are", function()
+      local env = compose_options(1).env
+      assert.same({ "false", "1" }, { env.ZOO_ADMINSERVER_ENABLED, env.ZOO_AUTOPURGE_PURGEINTERVAL })
+    end)
+
     it("runs compose.yml, and keeps a reconfig when the containers are replaced", function()
       local function options_of(id)
         local options = compose_options(id)

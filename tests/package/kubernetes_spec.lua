@@ -55,6 +55,11 @@ describe("the StatefulSet #once", function()
     return host:get(pod.address, tonumber(port), path) == 200
   end
 
+  it("turns the AdminServer off and purging on, whatever the image's defaults are", function()
+    local env = environment(0)
+    assert.same({ "false", "1" }, { env.ZOO_ADMINSERVER_ENABLED, env.ZOO_AUTOPURGE_PURGEINTERVAL })
+  end)
+
   it("has one entry for each replica, and publishes pods that are not ready", function()
     assert.equal(tonumber(field("replicas")), select(2, environment(0).ZOO_SERVERS:gsub("server%.", "")))
     assert.matches("name: " .. field("serviceName") .. "\nspec:\n  clusterIP: None\n  publishNotReadyAddresses: true",
