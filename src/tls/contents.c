@@ -69,11 +69,16 @@ void zkl_tls_certificates_free(OPENSSL_STACK *list)
     openssl.OPENSSL_sk_pop_free(list, free_certificate);
 }
 
+void zkl_tls_lists_free(OPENSSL_STACK *lists)
+{
+    openssl.OPENSSL_sk_pop_free(lists, free_revocation);
+}
+
 void zkl_tls_file_drop(struct zkl_tls_file *file)
 {
     openssl.OPENSSL_sk_free(file->marked);
     zkl_tls_certificates_free(file->certificates);
-    openssl.OPENSSL_sk_pop_free(file->revocations, free_revocation);
+    zkl_tls_lists_free(file->revocations);
     for (size_t i = 0; i < file->identity_count; i++) {
         openssl.EVP_PKEY_free(file->identities[i].key);
         zkl_tls_certificates_free(file->identities[i].chain);

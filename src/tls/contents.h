@@ -56,6 +56,7 @@ bool zkl_tls_count_key(struct zkl_tls_reading *reading);
 struct zkl_tls_identity *zkl_tls_add_identity(struct zkl_tls_reading *reading, EVP_PKEY *key);
 
 void zkl_tls_certificates_free(OPENSSL_STACK *list);
+void zkl_tls_lists_free(OPENSSL_STACK *lists);
 void zkl_tls_file_drop(struct zkl_tls_file *file);
 
 #endif

@@ -1,5 +1,5 @@
 /* What connections share: options, certificates, whom to trust. */
-#define _GNU_SOURCE /* timegm */
+#define _GNU_SOURCE /* timegm, FNM_CASEFOLD */
 
 #include <dirent.h>
 #include <errno.h>
@@ -123,7 +123,7 @@ enum { PATH_SIZE = 4096 };
 /* A link that `openssl rehash` makes for a revocation list, or the usual name of one. */
 static bool is_list_name(const char *path)
 {
-    return fnmatch("*/????????.r[0-9]*", path, 0) == 0 || fnmatch("*.crl", path, 0) == 0;
+    return fnmatch("*/????????.r[0-9]*", path, 0) == 0 || fnmatch("*.crl", path, FNM_CASEFOLD) == 0;
 }
 
 /* Finds the next file of a CA directory that may have revocation lists. The links are not enough,
@@ -134,7 +134,9 @@ static bool next_list_file(DIR *directory, const char *name, char path[PATH_SIZE
     for (struct dirent *entry; directory != NULL && (entry = readdir(directory)) != NULL;) {
         snprintf(path, PATH_SIZE, "%s/%s", name, entry->d_name);
         if (entry->d_name[0] == '.' || stat(path, about) != 0 || !S_ISREG(about->st_mode)) continue;
-        bool may_be_list = fnmatch("*.pem", path, 0) == 0 || fnmatch("*.der", path, 0) == 0;
+        bool may_be_list = fnmatch("*.pem", path, FNM_CASEFOLD) == 0 ||
+                           fnmatch("*.der", path, FNM_CASEFOLD) == 0 ||
+                           fnmatch("????????.[0-9]", entry->d_name, 0) == 0;
         /* An unreadable one is probably a private key. */
         if (is_list_name(path) || (may_be_list && access(path, R_OK) == 0)) return true;
     }

@@ -63,6 +63,47 @@ static bool read_pem_key(struct zkl_tls_reading *reading, struct zkl_slice bytes
                         reading->name);
 }
 
+static bool skip_item(const uint8_t **at, const uint8_t *end, const ASN1_ITEM *type)
+{
+    ASN1_VALUE *value = openssl.ASN1_item_d2i(NULL, at, end - *at, type);
+    struct tm date;
+    bool ok = value != NULL && (type != openssl.ASN1_TIME_it() ||
+                                openssl.ASN1_TIME_to_tm((ASN1_TIME *)value, &date) == 1);
+    openssl.ASN1_item_free(value, type);
+    return ok;
+}
+
+/* Only a list has an algorithm, a name and a date in a row; the rest of it may be missing. All three
+ * are parsed in full, so that ciphertext cannot pass for them. */
+static bool has_der_list(struct zkl_slice bytes)
+{
+    for (size_t i = 0; i + 3 < bytes.size; i++) {
+        const uint8_t *at = bytes.base + i, *end = bytes.base + bytes.size;
+        if (at[0] == der[0] && at[2] == V_ASN1_OBJECT &&
+            skip_item(&at, end, openssl.X509_ALGOR_it()) &&
+            skip_item(&at, end, openssl.X509_NAME_it()) &&
+            skip_item(&at, end, openssl.ASN1_TIME_it()))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the PEM block at the start of `bytes` has a list, whatever its label says. */
+static bool block_has_list(struct zkl_slice bytes)
+{
+    char *label = NULL, *headers = NULL;
+    uint8_t *content = NULL;
+    long size = 0;
+    BIO *text = openssl.BIO_new_mem_buf(bytes.base, (int)bytes.size);
+    bool found = openssl.PEM_read_bio(text, &label, &headers, &content, &size) == 1 &&
+                 has_der_list((struct zkl_slice) { content, (size_t)size });
+    openssl.BIO_free(text);
+    openssl.CRYPTO_free(label, __FILE__, __LINE__);
+    openssl.CRYPTO_free(headers, __FILE__, __LINE__);
+    openssl.CRYPTO_free(content, __FILE__, __LINE__);
+    return found;
+}
+
 /* OpenSSL skips a list whose first line is damaged, so this also counts the first and last lines. */
 static bool read_lists(struct zkl_tls_reading *reading, struct zkl_slice bytes)
 {
@@ -74,7 +115,16 @@ static bool read_lists(struct zkl_tls_reading *reading, struct zkl_slice bytes)
         if (BEGINS_WITH_TEXT(line, "-----END ") && CONTAINS(line, "-----BEGIN "))
             return zkl_tls_fail(reading, "END and BEGIN are on one line; add a line break");
         marks += CONTAINS(line, "CRL-----") || CONTAINS(line, "END X509 CRL");
-        if (!BEGINS_WITH_TEXT(line, "-----BEGIN X509 CRL-----")) continue;
+        if (!BEGINS_WITH_TEXT(line, "-----BEGIN ") || CONTAINS(line, " KEY-----") ||
+            CONTAINS(line, " CERTIFICATE-----") || line.base[line.size - 1] != '-')
+            continue;
+        if (!BEGINS_WITH_TEXT(line, "-----BEGIN X509 CRL-----")) {
+            if (!block_has_list(rest)) continue;
+            return zkl_tls_fail(
+                reading, "a revocation list (CRL) is not labelled X509 CRL; change its BEGIN "
+                         "and END lines, or unpack PKCS#7 with `openssl pkcs7 -print_certs "
+                         "-in LIST`");
+        }
         BIO *text = openssl.BIO_new_mem_buf(rest.base, (int)rest.size);
         X509_CRL *list = openssl.PEM_read_bio_X509_CRL(text, NULL, NULL, (void *)(uintptr_t)"");
         openssl.BIO_free(text);
@@ -107,23 +157,6 @@ static bool read_pem(struct zkl_tls_reading *reading, struct zkl_slice bytes)
     EVP_PKEY *key = NULL;
     return read_pem_key(reading, bytes, &key) &&
            (key == NULL || zkl_tls_add_identity(reading, key) != NULL);
-}
-
-/* A list begins with a version, an algorithm and a name, and then has a time. In a certificate,
- * another sequence comes before the time. The rest of the list may be missing. */
-static bool has_der_list(struct zkl_slice bytes)
-{
-    for (size_t i = 0; i + 3 < bytes.size; i++) {
-        const uint8_t *at = bytes.base + i, *end = bytes.base + bytes.size;
-        if (at[0] != der[0] || at[2] != V_ASN1_OBJECT) continue;
-        int tag, class, count = 0;
-        for (long size; count < 3 && at < end; count++, at += size) {
-            if (openssl.ASN1_get_object(&at, &size, &tag, &class, end - at) & 0x80) break;
-            if (count < 2 && tag != V_ASN1_SEQUENCE) break;
-        }
-        if (count == 3 && (tag == V_ASN1_UTCTIME || tag == V_ASN1_GENERALIZEDTIME)) return true;
-    }
-    return false;
 }
 
 /* Returns why a file has a list that its parser would skip, or NULL. */

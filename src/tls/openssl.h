@@ -70,7 +70,9 @@
     X(AUTHORITY_KEYID_free) X(X509_verify) \
     /* revocation */ \
     X(X509_CRL_get0_by_cert) X(X509_CRL_get_issuer) X(X509_CRL_verify) X(X509_STORE_CTX_get0_chain) \
-    X(ASN1_get_object) \
+    X(ASN1_item_d2i) X(X509_ALGOR_it) X(X509_NAME_it) X(ASN1_TIME_it) X(PEM_read_bio) \
+    X(X509_CRL_get_ext_by_NID) X(X509_CRL_get_ext) X(X509_EXTENSION_get_data) X(X509_CRL_get_REVOKED) \
+    X(X509_REVOKED_get_ext_by_NID) X(X509_STORE_CTX_get0_current_crl) X(ISSUING_DIST_POINT_free) \
     /* hashes */ \
     X(EVP_Q_digest) \
     /* certificates */ \

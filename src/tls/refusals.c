@@ -210,9 +210,9 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
     int error = openssl.X509_STORE_CTX_get_error(checking);
     bool is_ca = openssl.X509_STORE_CTX_get_error_depth(checking) > 0;
     /* The peer's own certificate comes last, when all signatures have been verified. */
-    X509 *revoked = is_right && !is_ca ? zkl_tls_revoked_ca(checking) : NULL;
+    X509 *revoked = is_right && !is_ca ? zkl_tls_find_revoked(checking) : NULL;
     /* Revocations count for whom there is a list. */
-    if (!is_right && error == X509_V_ERR_UNABLE_TO_GET_CRL) {
+    if (!is_right && zkl_tls_lacks_list(checking)) {
         openssl.X509_STORE_CTX_set_error(checking, X509_V_OK);
         is_right = 1;
     }
@@ -222,7 +222,8 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
     X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(checking);
     if (revoked != NULL) {
         openssl.X509_STORE_CTX_set_error(checking, X509_V_ERR_CERT_REVOKED);
-        zkl_tls_explain_flaw(revoked, X509_V_ERR_CERT_REVOKED, 0, true, zkl_tls_reason(tls));
+        zkl_tls_explain_flaw(revoked, X509_V_ERR_CERT_REVOKED, 0, revoked != certificate,
+                             zkl_tls_reason(tls));
         return 0;
     }
     if (is_right && is_ca) return 1;

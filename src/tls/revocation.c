@@ -3,15 +3,29 @@
 #include "tls/revocation.h"
 
 #include <stdio.h>
+#include <time.h>
 
 #include "tls/internal.h"
 
 enum { TRUSTED_DEPTH_MAX = 8 }; /* CAs that have cross-signed each other form a cycle */
+enum { ENTRY_ABSENT, ENTRY_REVOKED, ENTRY_REMOVED }; /* of X509_CRL_get0_by_cert */
 
 bool zkl_tls_has_lists(X509_STORE_CTX *store)
 {
     X509_VERIFY_PARAM *checks = openssl.X509_STORE_CTX_get0_param(store);
     return (openssl.X509_VERIFY_PARAM_get_flags(checks) & X509_V_FLAG_CRL_CHECK) != 0;
+}
+
+bool zkl_tls_lacks_list(X509_STORE_CTX *checking)
+{
+    int error = openssl.X509_STORE_CTX_get_error(checking);
+    if (error != X509_V_ERR_DIFFERENT_CRL_SCOPE) return error == X509_V_ERR_UNABLE_TO_GET_CRL;
+    ISSUING_DIST_POINT *scope = openssl.X509_CRL_get_ext_d2i(
+        openssl.X509_STORE_CTX_get0_current_crl(checking), NID_issuing_distribution_point, NULL,
+        NULL);
+    bool is_for_cas = scope != NULL && scope->onlyCA > 0;
+    openssl.ISSUING_DIST_POINT_free(scope);
+    return is_for_cas;
 }
 
 bool zkl_tls_list_names_key(const X509_CRL *list, const X509 *ca)
@@ -37,6 +51,18 @@ static bool has_wrong_signature(X509_STORE_CTX *lookup, X509_CRL *list)
     return has_ca && !is_signed;
 }
 
+/* Lists are looked up by their issuer, so these entries of an indirect list would have no effect. */
+static bool has_foreign_entry(X509_CRL *list)
+{
+    const void *entries = openssl.X509_CRL_get_REVOKED(list);
+    for (int i = 0; i < openssl.OPENSSL_sk_num(entries); i++) {
+        const X509_REVOKED *entry = openssl.OPENSSL_sk_value(entries, i);
+        if (openssl.X509_REVOKED_get_ext_by_NID(entry, NID_certificate_issuer, -1) >= 0)
+            return true;
+    }
+    return false;
+}
+
 bool zkl_tls_enforce_lists(X509_STORE *store, const struct zkl_tls_file *file, const char *name,
                            char *message)
 {
@@ -48,7 +74,11 @@ bool zkl_tls_enforce_lists(X509_STORE *store, const struct zkl_tls_file *file, c
         X509_CRL *list = openssl.OPENSSL_sk_value(file->revocations, i);
         if (has_wrong_signature(lookup, list))
             problem = "a revocation list (CRL) is damaged, or signed with another key than that of "
-                      "its CA in the trust store; replace the list";
+                      "its CA in the trust store; replace the list, or remove it if it is from an "
+                      "earlier key of the CA";
+        else if (has_foreign_entry(list))
+            problem = "an indirect revocation list (CRL) has entries for another CA, which is not "
+                      "supported; replace it with each CA's own list";
         else if (openssl.X509_STORE_add_crl(store, list) != 1)
             problem = "out of memory";
         openssl.X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
@@ -58,20 +88,45 @@ bool zkl_tls_enforce_lists(X509_STORE *store, const struct zkl_tls_file *file, c
     return problem == NULL;
 }
 
-/* Whether a list names `ca`, even one that has expired. `issuer` is NULL if it is unknown. */
-static bool is_listed(X509_STORE_CTX *checking, X509 *ca, X509 *issuer)
+static bool has_same_extension(const X509_CRL *one, const X509_CRL *other, int nid)
 {
-    void *lists = openssl.X509_STORE_CTX_get1_crls(checking, openssl.X509_get_issuer_name(ca));
+    int first = openssl.X509_CRL_get_ext_by_NID(one, nid, -1);
+    int second = openssl.X509_CRL_get_ext_by_NID(other, nid, -1);
+    if (first < 0 || second < 0) return first == second;
+    return openssl.ASN1_STRING_cmp(
+               openssl.X509_EXTENSION_get_data(openssl.X509_CRL_get_ext(one, first)),
+               openssl.X509_EXTENSION_get_data(openssl.X509_CRL_get_ext(other, second))) == 0;
+}
+
+/* Whether `later` cancels the entry that `list` has for the certificate. It must be a newer list of
+ * the same scope and key. A delta list has only changes, so it must remove the entry explicitly. */
+static bool cancels(X509_CRL *later, const X509_CRL *list, X509 *certificate, EVP_PKEY *key)
+{
+    int64_t from = zkl_tls_seconds(openssl.X509_CRL_get0_lastUpdate(later));
+    int status = openssl.X509_CRL_get0_by_cert(later, NULL, certificate);
+    bool is_delta = openssl.X509_CRL_get_ext_by_NID(later, NID_delta_crl, -1) >= 0;
+    return (status == ENTRY_REMOVED || (status == ENTRY_ABSENT && !is_delta)) &&
+           from > zkl_tls_seconds(openssl.X509_CRL_get0_lastUpdate(list)) && from <= time(NULL) &&
+           has_same_extension(later, list, NID_issuing_distribution_point) &&
+           (key != NULL ? openssl.X509_CRL_verify(later, key) == 1
+                        : has_same_extension(later, list, NID_authority_key_identifier));
+}
+
+/* Whether a list revokes the certificate, even one that has expired. `issuer` is NULL if unknown. */
+static bool is_listed(X509_STORE_CTX *checking, X509 *certificate, X509 *issuer)
+{
+    void *lists = openssl.X509_STORE_CTX_get1_crls(checking,
+                                                   openssl.X509_get_issuer_name(certificate));
+    EVP_PKEY *key = issuer != NULL ? openssl.X509_get0_pubkey(issuer) : NULL;
     bool is_found = false;
-    for (X509_CRL *list; (list = openssl.OPENSSL_sk_shift(lists)) != NULL;) {
-        X509_REVOKED *entry;
-        if (openssl.X509_CRL_get0_by_cert(list, &entry, ca) == 1 &&
-            (issuer == NULL ||
-             openssl.X509_CRL_verify(list, openssl.X509_get0_pubkey(issuer)) == 1))
-            is_found = true;
-        openssl.X509_CRL_free(list);
+    for (int i = 0; !is_found && i < openssl.OPENSSL_sk_num(lists); i++) {
+        X509_CRL *list = openssl.OPENSSL_sk_value(lists, i);
+        is_found = openssl.X509_CRL_get0_by_cert(list, NULL, certificate) == ENTRY_REVOKED &&
+                   (key == NULL || openssl.X509_CRL_verify(list, key) == 1);
+        for (int j = 0; is_found && j < openssl.OPENSSL_sk_num(lists); j++)
+            is_found = !cancels(openssl.OPENSSL_sk_value(lists, j), list, certificate, key);
     }
-    openssl.OPENSSL_sk_free(lists);
+    zkl_tls_lists_free(lists);
     return is_found;
 }
 
@@ -99,17 +154,18 @@ static X509 *revoked_in_store(X509_STORE_CTX *checking, X509 *certificate, int d
                                                                               : revoked;
 }
 
-X509 *zkl_tls_revoked_ca(X509_STORE_CTX *checking)
+X509 *zkl_tls_find_revoked(X509_STORE_CTX *checking)
 {
     if (!zkl_tls_has_lists(checking)) return NULL;
     const void *chain = openssl.X509_STORE_CTX_get0_chain(checking);
-    X509 *revoked = revoked_in_store(checking, openssl.OPENSSL_sk_value(chain, 0), 0);
-    /* These are the CAs that the peer has presented. The last one is from the trust store. */
-    for (int i = 1; revoked == NULL && i + 1 < openssl.OPENSSL_sk_num(chain); i++) {
-        X509 *ca = openssl.OPENSSL_sk_value(chain, i);
-        revoked = is_listed(checking, ca, openssl.OPENSSL_sk_value(chain, i + 1))
-                      ? ca
-                      : revoked_in_store(checking, ca, 0);
+    int last = openssl.OPENSSL_sk_num(chain) - 1; /* from the trust store */
+    X509 *revoked = last == 0 ? revoked_in_store(checking, openssl.OPENSSL_sk_value(chain, 0), 1)
+                              : NULL;
+    for (int i = 0; revoked == NULL && i < last; i++) {
+        X509 *presented = openssl.OPENSSL_sk_value(chain, i);
+        revoked = is_listed(checking, presented, openssl.OPENSSL_sk_value(chain, i + 1))
+                      ? presented
+                      : revoked_in_store(checking, presented, 0);
     }
     openssl.ERR_clear_error(); /* of signatures by other keys */
     return revoked;

@@ -167,14 +167,17 @@ At Debian's OpenSSL security level 2, zklua rejects these certificates, unlike J
 
 Clients and servers enforce the revocation lists (CRLs) in a PEM trust store at each new handshake. Apache ZooKeeper
 ignores them. In a CA directory, the lists are read from the links of `openssl rehash`, and from files named `*.crl`,
-`*.pem` or `*.der`.
+`*.pem` or `*.der`, in upper or lower case.
 
 * A peer is rejected if a list names its certificate, a CA in its chain, or a CA above that chain in the trust store. If
   the trust store has several certificates for one CA key, a valid one that is not revoked is enough.
-* A CA needs no list. If its list has expired, the peers that it has signed itself are rejected. The CAs that it has
-  signed are rejected only if the list names them.
-* A list that is damaged, in DER format, or appended to a JKS or PKCS#12 store is an error. After a reload with that
-  error, the previous files stay in use, and the log has the cause.
+* All lists that a CA's key has signed apply, including delta and partial ones. An entry ends with a newer complete list
+  of the same scope that omits it, or a delta list that removes it.
+* A CA needs no list. If its list has expired or is for another distribution point, the peers that it has signed itself
+  are rejected, unless the list is indirect or for only some reasons. The CAs that it has signed are rejected only if
+  the list names them.
+* A list is an error if it is damaged, in DER format, not labelled `X509 CRL`, appended to a JKS or PKCS#12 store, or
+  has entries for another CA. After a reload with that error, the previous files stay in use, and the log has the cause.
 ]]
 
 AFTER["zkServer.sh"] = [[

@@ -98,16 +98,40 @@ describe("a PEM trust store", function()
     assert.matches("add a line break", problem(ca:sub(1, -2) .. pem))
     for _, name in ipairs({ "trust.jks", "trust-open.p12" }) do
       assert.matches("use a PEM trust store", problem(file.read("tests/c/tls/stores/" .. name) .. pem))
+      assert.matches("in DER format", problem(file.read("tests/c/tls/stores/" .. name) .. der))
     end
+    folder:openssl("crl2pkcs7 -in list.pem -certfile ca.pem -out list.p7b")
+    assert.matches("not labelled X509 CRL", problem(ca .. folder:read("list.p7b")))
+    assert.matches("not labelled X509 CRL", problem(ca .. pem:gsub("X509 CRL", "CERTIFICATE REVOCATION LIST")))
+  end)
+
+  it("is refused if a revocation list has entries for another CA", function()
+    local issuer = "\48\17\6\3\85\29\29\4\10\48\8\130\6issuer" -- certificateIssuer
+    local function sequence(bytes) return "\48\130\0" .. string.char(#bytes) .. bytes end
+    local algorithm, time = sequence("\6\8\42\134\72\206\61\4\3\2"), "\23\013200101000000Z"
+    local entries = sequence(sequence("\2\1\1" .. time .. sequence(issuer)))
+    folder:write("other.der", sequence(sequence("\2\1\1" .. algorithm .. sequence("") .. time .. entries)
+      .. algorithm .. "\3\1\0"))
+    folder:openssl("crl -inform DER -in other.der -out other.pem")
+    assert.matches("entries for another CA", problem(ca .. folder:read("other.pem")))
+  end)
+
+  it("does not take the random bytes of a hash or of ciphertext for a revocation list", function()
+    local jks = file.read("tests/c/tls/stores/trust.jks") -- without a password, its hash is not verified
+    assert.is_nil(problem(jks:sub(1, -13) .. "\48\3\6\1\42\48\0\23\3abc"))
+    assert.is_nil(problem(jks .. "\n"))
   end)
 
   it("loads whatever text surrounds its entries", function()
     folder:openssl("x509 -in ca.pem -text -out ca.txt")
     folder:openssl("crl -in list.pem -text -out list.txt")
+    folder:openssl("x509 -in ca.pem -outform DER -out ca.der")
+    folder:openssl("crl2pkcs7 -nocrl -certfile ca.pem -out ca.p7b")
     for _, text in ipairs({ ca, ca .. pem, folder:read("ca.txt") .. folder:read("list.txt"), ca .. "\0\26",
       "Bag Attributes\n    localKeyID: 30 82 06\n" .. ca, "\239\187\191" .. (ca .. pem):gsub("\n", "\r\n"),
       "# 2030\226\130\172 J\195\188rgen, 0\130\252\n" .. ca, ca .. folder:read("ca.key"):gsub("PRIVATE", "OTHER"),
-      ca .. pem:sub(1, -2), ca .. pem:gsub("[^\n]+", "# %0") }) do
+      ca .. pem:sub(1, -2), ca .. folder:read("ca.der"), ca .. folder:read("ca.p7b"),
+      ca .. pem:gsub("[^\n]+", "# %0") }) do
       assert.is_nil(problem(text))
     end
   end)
@@ -178,6 +202,77 @@ describe("revocation", function()
       assert.equal(case[4], verdict("trust", case[3]))
     end)
   end
+
+  describe("by several lists of one CA", function()
+    local DELTA, SCOPE = "2.5.29.20=DER:02:01:02\n2.5.29.27=critical,DER:02:01:01", "issuingDistributionPoint=critical,"
+
+    -- A list of "ca" that names both "own" and "good" for that reason, or neither.
+    local function list(name, from, reason, extensions)
+      local index = ""
+      for certificate in (reason and "own good" or ""):gmatch("%S+") do
+        local serial = made:read("index-ca"):match("(%x+)\tunknown\t[^\n]*CN=" .. certificate .. "\n")
+        index = index .. ("R\t491231000000Z\t200101000000Z,%s\t%s\tunknown\t/CN=x\n"):format(reason, serial)
+      end
+      made:write("index-lists", index)
+      made:write("lists.cnf", (made:read("ca.cnf"):gsub("index%-ca", "index-lists")
+        :gsub("= keyid", "%0\n" .. (extensions or ""))))
+      made:openssl("version && cp ca.pem lists.pem && cp ca.key lists.key")
+      made:crl(name, "lists", from, 30)
+    end
+
+    setup(function()
+      list("held", -3, "certificateHold")
+      list("empty", -2)
+      list("future", 2)
+      list("delta", -1, nil, DELTA)
+      list("added", -1, "keyCompromise", DELTA)
+      list("lifted", -1, "removeFromCRL", DELTA)
+      list("indirect", -1, "keyCompromise", SCOPE .. "indirectCRL:TRUE")
+      list("partial", -1, "keyCompromise", SCOPE .. "onlysomereasons:keyCompromise")
+      list("of_cas", -1, nil, SCOPE .. "onlyCA:TRUE")
+    end)
+
+    for _, lists in ipairs({ "held delta", "empty added", "indirect", "partial", "held of_cas", "held future" }) do
+      it("rejects a peer and a CA alike: " .. lists, function()
+        made:write("trust", text("ca " .. lists))
+        assert.equal("certificate was revoked (CN=own)", verdict("trust", "own"))
+        assert.equal("CA certificate was revoked (CN=good)", verdict("trust", "of_good good"))
+      end)
+    end
+
+    for _, lists in ipairs({ "held empty", "empty held", "held lifted", "of_cas" }) do
+      it("accepts a peer and a CA alike: " .. lists, function()
+        made:write("trust", text("ca " .. lists))
+        assert.same({ "open", "open" }, { verdict("trust", "own"), verdict("trust", "of_good good") })
+      end)
+    end
+
+    it("rejects a peer if its CA's only list is for another distribution point", function()
+      list("shard", -1, nil, SCOPE .. "fullname:URI:http://crl.invalid/1")
+      made:write("trust", text("ca shard"))
+      assert.matches("different CRL scope", verdict("trust", "own"))
+    end)
+
+    it("applies to a trusted peer whose CA is not in the trust store", function()
+      made:write("trust", text("own held"))
+      assert.equal("certificate was revoked (CN=own)", verdict("trust", "own"))
+      made:write("trust", text("own held empty"))
+      assert.equal("open", verdict("trust", "own"))
+    end)
+  end)
+
+  it("names the remedy for a list of an earlier key that it cannot tell from a damaged one", function()
+    made:write("trust", text("ca was.crl keyed"))
+    assert.matches("remove it if it is from an earlier key", refusal({ ca = "trust" }))
+  end)
+
+  it("finds the lists of a CA directory behind a certificate's link, and by a name in capitals", function()
+    made:openssl("version && mkdir linked && cp ca.pem linked/ca.crt && openssl rehash linked")
+    made:write("linked/ca.crt", text("ca keyed"))
+    assert.equal(STOLEN, verdict("linked", "of_stolen stolen"))
+    made:openssl("crl -in keyed.pem -outform DER -out linked/CA.CRL")
+    assert.matches("CA.CRL: a revocation list (CRL) is in DER format", refusal({ ca = "linked" }), 1, true)
+  end)
 
   it("applies in a CA directory, whose lists are checked and reloaded", function()
     made:openssl("version && mkdir trusted && cp ca.pem good.pem trusted && openssl rehash trusted")
