@@ -97,7 +97,7 @@ static void same_bytes(void *context, uint8_t *bytes, size_t size)
     memset(bytes, 1, size);
 }
 
-/* new{ id, members, epoch, zxid, now, fail }; nil, memory: refused */
+/* new{ id, members, epoch, zxid, now, fail, identity_seed }; nil, memory: refused */
 static int elector_new(lua_State *L)
 {
     static struct zkl_member_address members[ZKL_MEMBERS_MAX];
@@ -114,6 +114,7 @@ static int elector_new(lua_State *L)
         .id = zkl_testing_i64_field(L, 1, "id"),
         .members = members,
         .member_count = to_members(L, lua_gettop(L), members),
+        .identity_seed = (uint64_t)zkl_testing_i64_field(L, 1, "identity_seed"),
     };
     elector->allocator.requests = 0;
     elector->allocator.fail_from = elector->allocator.fail_to = zkl_testing_i64_field(L, 1, "fail");

@@ -22,7 +22,7 @@ local function new(id, options)
   options = options or {}
   port = assert(election.new({
     id = id, members = options.members or list(3), epoch = options.epoch or 0,
-    zxid = options.zxid or 0, now = 0,
+    zxid = options.zxid or 0, now = 0, identity_seed = options.identity_seed,
   }))
   return port
 end
@@ -365,6 +365,7 @@ describe("the election port", function()
 
     describe("with an empty disk beside a lagging member", function()
       local LAGGING = { leader = 2, zxid = 5, epoch = 1 }
+      local FOREIGN = "zkid" .. codec.int(3) .. i64(7) -- the extension of a member with another ensemble's data
       local ABSTAINS, SUPPORTS = "LOOKING 1 -1 0 1", "LOOKING 2 5 1 1"
 
       --- The member's vote after server 3 has sent these notices.
@@ -399,6 +400,28 @@ describe("the election port", function()
           assert.equal(waits and not knows_leader, port:why():find("create the file initialize", 1, true) ~= nil)
         end)
       end
+
+      it("for the best if the third voter has another ensemble's data", function()
+        new(1, { identity_seed = 1 })
+        local two = meet(2, 1)
+        port:feed(meet(3, 1), notice({ leader = 3, zxid = 9, epoch = 9, extension = FOREIGN }))
+        port:feed(two, notice(LAGGING))
+        assert.equal(SUPPORTS, heard(two))
+      end)
+
+      it("when all of five voters are heard, if one of them has returned with a foreign disk", function()
+        new(1, { members = list(5), identity_seed = 1 })
+        local config = election.config(list(5))
+        local with_data = notice({ leader = 2, zxid = 5, epoch = 1, config = config })
+        port:feed(meet(3, 1), with_data)
+        port:feed(meet(3, 1), notice({ leader = 3, zxid = 9, epoch = 9, config = config, extension = FOREIGN }))
+        port:feed(meet(2, 1), with_data)
+        local four = meet(4, 1)
+        port:feed(four, with_data)
+        assert.equal(ABSTAINS, heard(four))
+        port:feed(meet(5, 1), with_data)
+        assert.equal(SUPPORTS, heard(four))
+      end)
 
       it("does not follow it when it leads without a quorum", function()
         new(1)

@@ -1,6 +1,7 @@
 --- Elections with a member whose disk is empty, in virtual time. autocreate_spec.lua has real processes.
 local group = require("c.ensemble.group")
 local host = require("c.ensemble.host")
+local leaders = require("support.leader")
 
 local THREE, FIVE = { 1, 2, 3 }, { 1, 2, 3, 4, 5 }
 local WAITS = "this server has no data and does not vote"
@@ -117,6 +118,24 @@ describe("an empty member", function()
     assert_kept(3)
   end)
 
+  it("stops leading a new ensemble if it hears of data before a quorum has joined", function()
+    lose_one_copy()
+    g.disks[2], g.disks[3] = without_data(0, 0), without_data(0, 0)
+    g.disks[2].lists, g.disks[3].lists = g.disks[1].lists, g.disks[1].lists -- a newer list would also end its term
+    g.withheld[3] = leaders.int(11) .. leaders.int(0):rep(2) -- FOLLOWERINFO of an empty member
+    each("start", 2, 3)
+    g:wait(0.5)
+    assert.same({ "leading", 0 }, { g:status(3).state, g.disks[3].accepted_epoch })
+    g:start(1)
+    g.slow[1] = function() return true end -- so that the empty members would complete their quorum first
+    g:wait(0.1)
+    g.withheld = {}
+    g:wait(0.1)
+    g.slow = {}
+    g:wait(5)
+    assert_kept(3)
+  end)
+
   it("of five waits only while the missing voters can have the only copy", function()
     g = group.new(FIVE)
     each("kill", 4, 5)
@@ -157,6 +176,38 @@ describe("an empty member", function()
     wipe(3)
     each("start", 1, 2, 3)
     assert_kept(2)
+  end)
+
+  it("waits for no voter of weight 0", function()
+    g = group.new({ 1, 2, 3, 4 })
+    local line = group.line
+    group.replace(g:client(1), { line(1), line(2), line(3), line(4), "group.1=1:2:3:4", "weight.4=0" })
+    g:wait(5)
+    assert.equal(0, create(1, "/order"))
+    each("kill", 1, 2, 3, 4)
+    g.disks[2], g.disks[3] = nil, nil
+    each("start", 1, 2, 3)
+    assert_kept(2)
+  end)
+
+  it("waits for a voter that forms a quorum with it only in the proposed list", function()
+    g = group.new(FIVE)
+    local client = g:client(5)
+    for _, id in ipairs(FIVE) do
+      g.slow[id] = function(job) return job.kind == "lists" and not job.payload:find("# proposed") end
+    end
+    group.reconfig(client, nil, "1,2")
+    g:wait(0.1)
+    each("kill", 1, 2, 3, 4, 5)
+    local lists = g.disks[3].lists -- the files beside zoo.cfg outlast the data directory
+    assert.matches("# proposed", lists)
+    g.disks[3] = without_data(0, 0)
+    g.disks[3].lists = lists
+    each("start", 1, 2, 3, 4)
+    assert_waits(3)
+    g:start(5)
+    g:wait(5)
+    assert.equal(0, create(3, "/order"))
   end)
 
   it("joins a new ensemble whose first two members have elected and restarted", function()
