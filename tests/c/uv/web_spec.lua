@@ -273,6 +273,11 @@ describe("the HTTP of a server that requires authentication", function()
     end
   end)
 
+  it("lists no paths to an address, even if that scheme admits clients", function()
+    start(users() .. "\nenforce.auth.enabled=true\nenforce.auth.schemes=digest,ip")
+    assert.same({ false, true }, { lists("ip"), lists("digest app:pw") })
+  end)
+
   it("lists paths only to a superuser if it cannot verify passwords", function()
     start("enforce.auth.enabled=true\nenforce.auth.schemes=digest")
     assert.same({ false, false, true }, { lists(nil), lists("digest any:body"), lists("digest super:secret") })
