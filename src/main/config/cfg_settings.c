@@ -129,10 +129,7 @@ static void apply(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *ent
     reader->is_lenient = zkl_cfg_forgives_value(entry);
     struct zkl_cfg_seen *seen = &reader->seen[entry->row - zkl_cfg_keys];
     *seen = (struct zkl_cfg_seen) { .is_set = true, .is_from_jvm = entry->is_in_jvm };
-    if (entry->value[0] != '\0') {
-        reader->cfg->key_sources[entry->row - zkl_cfg_keys] = entry->is_in_jvm ? ZKL_KEY_IN_JVM
-                                                                               : ZKL_KEY_IN_FILE;
-    }
+    if (entry->value[0] != '\0') reader->cfg->has_value[entry->row - zkl_cfg_keys] = true;
     size_t deferred_count = reader->deferred_count;
     /* Later messages would print it as a file or a host. Other kinds report it as malformed. */
     bool is_text = entry->row->kind == ZKL_KEY_TEXT || entry->row->kind == ZKL_KEY_PATH;

@@ -132,7 +132,7 @@ struct zkl_zoo_cfg {
     char commands[ZKL_ZOO_CFG_LIST_MAX + sizeof ",isro"]; /* which read-only mode adds */
     char super_digest[ZKL_ZOO_CFG_LIST_MAX];
     char users_file[ZKL_ZOO_CFG_PATH_MAX]; /* admission.h; "": none */
-    uint8_t key_sources[ZKL_CFG_KEYS_MAX]; /* enum zkl_key_source, by row of the catalogue */
+    bool has_value[ZKL_CFG_KEYS_MAX];      /* by row of the catalogue */
     int secret_line; /* the last that is one itself, 0: none */
     bool audit;
     char audit_file[ZKL_ZOO_CFG_PATH_MAX]; /* "": ZKL_AUDIT_NAME with the data */
@@ -170,9 +170,8 @@ struct zkl_quorum_sasl zkl_cfg_quorum_sasl_options(const struct zkl_cfg_quorum_s
 /* Points into `logins`. */
 struct zkl_logins_options zkl_cfg_logins_options(const struct zkl_cfg_logins *logins);
 
-/* Where a key has the value that counts. An empty value, as a template leaves it, sets nothing. A
- * value that both zoo.cfg and a JVM property have is in the JVM. */
-enum zkl_key_source { ZKL_KEY_UNSET, ZKL_KEY_IN_FILE, ZKL_KEY_IN_JVM };
+/* An empty value, as a template leaves it, sets nothing. */
+enum zkl_key_source { ZKL_KEY_UNSET, ZKL_KEY_SET };
 enum zkl_key_source zkl_zoo_cfg_source(const struct zkl_zoo_cfg *cfg, const char *key);
 
 /* Apache's defaults. */
