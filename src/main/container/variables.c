@@ -19,27 +19,28 @@ struct variable {
     const char *name;
     const char *key; /* in zoo.cfg; "": the value is a list of whole lines; NULL: not in zoo.cfg */
     const char *fallback;
+    const char *compat; /* the official image's default if it differs, which zklua:compat keeps */
 };
 
 /* In the order of the lines, because the last of two equal keys wins. */
 static const struct variable OFFICIAL[] = {
-    { "ZOO_DATA_DIR", "dataDir", "/data" },
-    { "ZOO_DATA_LOG_DIR", "dataLogDir", "/datalog" },
-    { "ZOO_TICK_TIME", "tickTime", "2000" },
-    { "ZOO_INIT_LIMIT", "initLimit", "5" },
-    { "ZOO_SYNC_LIMIT", "syncLimit", "2" },
-    { "ZOO_AUTOPURGE_SNAPRETAINCOUNT", "autopurge.snapRetainCount", "3" },
-    { "ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "1" },
-    { "ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60" },
-    { "ZOO_STANDALONE_ENABLED", "standaloneEnabled", "true" },
-    { "ZOO_ADMINSERVER_ENABLED", "admin.enableServer", NULL },
-    { "ZOO_SERVERS", "", "server.1=localhost:2888:3888;2181" },
-    { "ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", NULL },
-    { "ZOO_CFG_EXTRA", "", NULL },
-    { "ZOO_CONF_DIR", NULL, "/conf" },
-    { "ZOO_LOG_DIR", NULL, "/logs" },
-    { "ZOO_MY_ID", NULL, NULL },
-    { ZKL_ID_FROM_NAME, NULL, NULL },
+    { "ZOO_DATA_DIR", "dataDir", "/data", NULL },
+    { "ZOO_DATA_LOG_DIR", "dataLogDir", "/datalog", NULL },
+    { "ZOO_TICK_TIME", "tickTime", "2000", NULL },
+    { "ZOO_INIT_LIMIT", "initLimit", "5", NULL },
+    { "ZOO_SYNC_LIMIT", "syncLimit", "2", NULL },
+    { "ZOO_AUTOPURGE_SNAPRETAINCOUNT", "autopurge.snapRetainCount", "3", NULL },
+    { "ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "1", "0" },
+    { "ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60", NULL },
+    { "ZOO_STANDALONE_ENABLED", "standaloneEnabled", "true", NULL },
+    { "ZOO_ADMINSERVER_ENABLED", "admin.enableServer", NULL, "true" },
+    { "ZOO_SERVERS", "", "server.1=localhost:2888:3888;2181", NULL },
+    { "ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", NULL, NULL },
+    { "ZOO_CFG_EXTRA", "", NULL, NULL },
+    { "ZOO_CONF_DIR", NULL, "/conf", NULL },
+    { "ZOO_LOG_DIR", NULL, "/logs", NULL },
+    { "ZOO_MY_ID", NULL, NULL, NULL },
+    { ZKL_ID_FROM_NAME, NULL, NULL, NULL },
 };
 
 static const char *value_of(char *const *env, const char *name)
@@ -65,13 +66,10 @@ const char *zkl_variable(char *const *env, const char *name)
 {
     const char *value = value_of(env, name);
     const struct variable *official = find_official(name);
+    if (value != NULL || official == NULL) return value;
     const char *image = value_of(env, "ZKLUA_IMAGE");
-    /* zklua:compat keeps the official image's defaults. */
-    if (value == NULL && image != NULL && strcmp(image, "compat") == 0) {
-        if (strcmp(name, "ZOO_AUTOPURGE_PURGEINTERVAL") == 0) return "0";
-        if (strcmp(name, "ZOO_ADMINSERVER_ENABLED") == 0) return "true";
-    }
-    return value == NULL && official != NULL ? official->fallback : value;
+    bool is_compat = image != NULL && strcmp(image, "compat") == 0;
+    return is_compat && official->compat != NULL ? official->compat : official->fallback;
 }
 
 bool zkl_variables_are_used(char *const *env)
