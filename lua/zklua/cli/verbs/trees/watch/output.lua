@@ -1,7 +1,7 @@
 --- `watch --output FILE`: keeps a file equal to a node's data, and runs COMMAND after each replacement.
 ---
 --- A background task follows the node. The main task writes and runs COMMAND, so its retries need no server.
-local acl_text = require "zklua.client.acl_text"
+local acl_copy = require "zklua.client.acl.copy"
 local advice = require "zklua.cli.shell.advice"
 local each_change = require "zklua.cli.verbs.hold.each_change"
 local hold = require "zklua.cli.verbs.hold.run"
@@ -60,17 +60,6 @@ function Output:follow()
   end)
 end
 
----@param acl zklua.AclEntry[]
----@return boolean
-local function is_world_readable(acl)
-  for _, entry in ipairs(acl) do
-    if entry.scheme == "world" and acl_text.perms(entry):find("r") then
-      return true
-    end
-  end
-  return false
-end
-
 --- Replaces the file if the node is readable and its data differs.
 ---@return string|nil failure
 function Output:write()
@@ -84,14 +73,17 @@ function Output:write()
   end
   local version = stat.version
   if not target:contains(data) then
-    local acl, now, code
+    local is_shared = false
     if not uv.fs_stat(target.name) then -- the ACL decides the mode of a new file
-      acl, now, code = self.client:get_acl(self.path)
-      if not acl or assert(now).mzxid ~= stat.mzxid then -- the node's change causes the next attempt
-        return code and code ~= "NONODE" and advice(tostring(now)) or nil
+      local node, message = acl_copy.request(self.client, self.path, self.client:limits())()
+      if not node then
+        return advice(assert(message))
+      elseif node.is_missing or node.stat and node.stat.mzxid ~= stat.mzxid then
+        return nil -- the node's change causes the next attempt
       end
+      is_shared = assert(node.world):find("r") ~= nil
     end
-    local done, failure = target:replace(data, acl and is_world_readable(acl))
+    local done, failure = target:replace(data, is_shared)
     if not done then
       return failure
     elseif data == "" then
