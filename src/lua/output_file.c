@@ -4,7 +4,7 @@
  * complete; its mode, owner, ACL and extended attributes are kept. Symbolic links are followed. A
  * file that a rename would change (hard links, an owner we cannot give, a mount point, a read-only
  * directory) is overwritten from the complete temporary file. Devices, fifos and /dev/fd/N are
- * written directly. A new file has mode 0600, or with `shared` follows the umask.
+ * written directly. A new file has mode 0600, or with `is_shared` follows the umask.
  *
  * With `atomic`, only a rename that keeps the owner is accepted. Other hard links then keep the
  * old content. */

@@ -276,8 +276,8 @@ function M.attach(Client)
     return names, message, code
   end
 
-  --- Reads the data of children: what describe(path, data, stat) makes of each, in order. Those that have gone, or
-  --- may not be read, are passed over, and those of which it makes nothing.
+  --- Reads the data of children, and returns the results of describe(path, data, stat) in order. A child that may not
+  --- be read gives the result of `on_denied`, or is omitted without it. Deleted children and nil results are omitted.
   ---@param names string[]|nil  nil: of all that there are
   ---@param options { deadline: number }
   ---@param on_denied (fun(path: string): table|nil)|nil  as `describe`, for each child that the client may not read

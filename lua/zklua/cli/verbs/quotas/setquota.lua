@@ -102,15 +102,16 @@ return {
   options = {
     { "-n --nodes N", "soft limit on the node count", range = verbs.INT64 },
     { "-b --bytes N", "soft limit on the bytes of data", range = verbs.INT64 },
-    { "-N --hard-nodes N", "hard limit on the node count: the server rejects writes above it", range = verbs.INT64 },
+    { "-N --hard-nodes N", "hard limit on the node count", range = verbs.INT64 },
     { "-B --hard-bytes N", "hard limit on the bytes of data", range = verbs.INT64 },
   },
   details = [[
 setquota -n 1000 -B 10000000 /app
 
-A server with a zoo.cfg enforces hard limits only with enforceQuota=true; a zklua server without a
-zoo.cfg always does. The command prints a note if the connected server does not enforce them, or,
-like Apache ZooKeeper, does not report whether it does. In an ensemble, the leader's setting applies.
+A server that enforces hard limits rejects writes above them. With a zoo.cfg, that requires
+enforceQuota=true; a zklua server without a zoo.cfg always enforces them. The command prints a note
+if the connected server does not enforce them, or, like Apache ZooKeeper, does not report whether it
+does. In an ensemble, the leader's setting applies.
 
 A soft limit rejects no write. `doctor` reports when one is exceeded. Apache ZooKeeper also logs a
 warning, from 3.7 on only if enforceQuota is set; a zklua server logs nothing.]],
