@@ -39,10 +39,10 @@ void zkl_zoo_cfg_init_without_file(struct zkl_zoo_cfg *cfg)
     set_defaults(cfg, false);
 }
 
-enum zkl_key_source zkl_zoo_cfg_source(const struct zkl_zoo_cfg *cfg, const char *key)
+bool zkl_zoo_cfg_has(const struct zkl_zoo_cfg *cfg, const char *key)
 {
     const struct zkl_cfg_key *row = zkl_cfg_find_key(key);
-    return row != NULL && cfg->has_value[row - zkl_cfg_keys] ? ZKL_KEY_SET : ZKL_KEY_UNSET;
+    return row != NULL && cfg->has_value[row - zkl_cfg_keys];
 }
 
 /* From then on, messages about a line name that file. false: it cannot be read, which was reported. */

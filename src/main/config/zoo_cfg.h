@@ -171,8 +171,7 @@ struct zkl_quorum_sasl zkl_cfg_quorum_sasl_options(const struct zkl_cfg_quorum_s
 struct zkl_logins_options zkl_cfg_logins_options(const struct zkl_cfg_logins *logins);
 
 /* An empty value, as a template leaves it, sets nothing. */
-enum zkl_key_source { ZKL_KEY_UNSET, ZKL_KEY_SET };
-enum zkl_key_source zkl_zoo_cfg_source(const struct zkl_zoo_cfg *cfg, const char *key);
+bool zkl_zoo_cfg_has(const struct zkl_zoo_cfg *cfg, const char *key);
 
 /* Apache's defaults. */
 void zkl_zoo_cfg_init(struct zkl_zoo_cfg *cfg);

@@ -18,14 +18,9 @@ enum state {
     UNUSED /* the plan does not serve what the demand protects */
 };
 
-static bool is_set(const struct zkl_plan *plan, const char *key)
-{
-    return zkl_zoo_cfg_source(&plan->cfg, key) != ZKL_KEY_UNSET;
-}
-
 static enum state sasl_by(const struct zkl_plan *plan, const char *key)
 {
-    if (plan->cfg.logins.is_required && is_set(plan, key)) return REQUIRED;
+    if (plan->cfg.logins.is_required && zkl_zoo_cfg_has(&plan->cfg, key)) return REQUIRED;
     return strcmp(plan->cfg.logins.schemes, "sasl") == 0 ? COVERED : ABSENT;
 }
 
@@ -129,7 +124,7 @@ _Static_assert((int)DEMAND_COUNT <= (int)ZKL_AUTH_ENTRIES_MAX, "an entry for eac
 
 static bool is_turned_off(const struct zkl_plan *plan, const struct demand *demand)
 {
-    if (!is_set(plan, demand->off_key)) return false;
+    if (!zkl_zoo_cfg_has(&plan->cfg, demand->off_key)) return false;
     if (demand->flag != CLIENT_AUTH) return !*((const bool *)&plan->cfg + demand->flag);
     enum zkl_tls_verify verify = plan->cfg.tls.files.verify;
     return verify == ZKL_TLS_UNCHECKED ||
@@ -148,7 +143,7 @@ bool zkl_auth_demand_is_unmet(const struct zkl_plan *plan, const char *key)
         /* A TLS port alone requires nothing, and with ssl.clientAuth=none a trust store does not. */
         if (demand->flag == CLIENT_AUTH)
             return demand->state != certificates && !is_turned_off(plan, demand);
-        return !is_set(plan, key) || is_turned_off(plan, demand);
+        return !zkl_zoo_cfg_has(&plan->cfg, key) || is_turned_off(plan, demand);
     }
     return false;
 }
