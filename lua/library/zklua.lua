@@ -1458,7 +1458,7 @@ function zk.format_zxid(zxid) end
 --- | a take with `lease = false` | fails with NOAUTH, because the item could not be requeued; `queue:each` leaves it to other workers |
 --- | a delayed retry | the consumer keeps its *claim* on the item for the delay |
 --- | the retry of a dead letter | fails with NOAUTH |
---- | `tasks:work` | leaves the task to other workers without running it, and checks it again each minute |
+--- | `tasks:work` | leaves the task to other workers without running it, and checks it again each minute. Beyond 1,000 such tasks, they delay its other ones |
 --- | `settings:publish` | publishes without a history record |
 ---
 --- #### ACLs of dead letters
@@ -1491,8 +1491,8 @@ function zk.format_zxid(zxid) end
 --- NOAUTH. Check the dead letters, and then correct their parent's ACL with `zklua setAcl`. Restrict the node above a
 --- queue too, so that no other client can create `PATH-failed` first.
 ---
---- A worker without `a` on the items' parent takes the hidden hashes from the item's ACL. If that lacks a user, the worker
---- creates the node with its default ACL. It creates no open `Status` for a restricted task, but leaves that task to others.
+--- A worker that cannot read the whole ACL of the items' parent creates these nodes with its default ACL. If it has none,
+--- it logs a warning, and leaves a restricted task to other workers until `Status` exists. Give workers `a` there.
 ---
 --- #### New data below a restricted root
 ---

@@ -2,7 +2,6 @@
 --- client that may create and delete their children decides what is retried, and what a result is. So they get the ACL
 --- of the items' parent, with `c` for the workers and `d` for the operators.
 local acl_copy = require "zklua.client.acl.copy"
-local acl_text = require "zklua.client.acl_text"
 local retry = require "zklua.contender.retry"
 
 local M = {}
@@ -22,32 +21,22 @@ local function identity(entry, node)
   return entry.scheme .. ":" .. (is_masked and entry.id:gsub(":[^:]*$", "") or entry.id)
 end
 
--- Returns the folder's ACL; nil means the client's default. A hash that is hidden in the parent's ACL is taken from
--- the same user's entry in the item's. False: that was not enough.
+-- Returns the folder's ACL; nil means the client's default, and false that the parent's is hidden.
 ---@param folder zklua.SideFolder
 ---@param parent zklua.OriginalAcl
----@param item_acl zklua.LetteredEntry[]|nil
 ---@return zklua.LetteredEntry[]|false|nil
-local function acl_of(folder, parent, item_acl)
-  if parent.is_missing or acl_copy.is_open(parent.acl) then
+local function acl_of(folder, parent)
+  if parent.is_hidden or parent.is_incomplete then
+    return false
+  elseif parent.is_missing or acl_copy.is_open(parent.acl) then
     return nil
   end
-  local list, known = {}, {}
-  for _, entry in ipairs(item_acl or {}) do
-    known[identity(entry, parent)] = entry
-  end
-  for _, entry in ipairs(parent.entries or {}) do
-    local user = entry ---@type zklua.LetteredEntry|nil
-    if acl_text.is_masked(entry) then
-      user = known[identity(entry, parent)]
-    end
-    if not user then
-      return false
-    end
-    acl_copy.grant(list, user, entry.perms .. (entry.perms:find("d") and "c" or "")
+  local list = {}
+  for _, entry in ipairs(parent.acl) do
+    acl_copy.grant(list, entry, entry.perms .. (entry.perms:find("d") and "c" or "")
       .. (entry.scheme ~= "world" and entry.perms:find(folder.operator) and "d" or ""))
   end
-  return list[1] and list or false
+  return list
 end
 
 -- Whether only users of the items' parent may add to the folder. One of them must: the owner of a planted folder could
@@ -128,10 +117,14 @@ function M.prepare(client, folder, item, limit)
   if not parent then
     return nil, own, code
   end
-  local acl, message = acl_of(folder, parent, item and item.acl), nil
-  local may_be_open = item and (folder.has_letters or acl_copy.is_open(item.acl))
-  if own.is_missing and acl == false and not (may_be_open or client.connection.acl or parent.world:find("[da]")) then
-    return acl_copy.refuse(parent)
+  local acl, message = acl_of(folder, parent), nil
+  if own.is_missing and acl == false and not (client.connection.acl or parent.world:find("[da]")) then
+    if not (item and (folder.has_letters or acl_copy.is_open(item.acl))) then
+      return acl_copy.refuse(parent)
+    end
+    client.connection:log("warning", ("%s is created open, because this client lacks the permission a on %s; give it "
+      .. "the same ACL with setAcl%s"):format(folder.path, folder.parent,
+        folder.has_letters and ", or its dead letters cannot be retried" or ""))
   elseif not own.is_missing then
     acl = acl and update_of(folder, own, parent, acl)
   end
@@ -170,9 +163,9 @@ function M.check_retry(client, folder, limit)
     if not parent then
       return nil, own, code
     elseif not is_trusted(own, parent) then
-      return nil, ("NOAUTH: the ACL of %s is not limited to the users of %s, so its dead letters may be forged, and "
-        .. "none is retried; check them, and then give it the same ACL with setAcl"):format(folder.path, folder.parent),
-        "NOAUTH"
+      return nil, ("NOAUTH: the ACL of %s is not limited to the users of %s%s, so its dead letters may be forged, and "
+        .. "none is retried; check them, and then give it the same ACL with setAcl"):format(folder.path, folder.parent,
+          own.is_hidden and ", or this client lacks the permission a there" or ""), "NOAUTH"
     end
     return true
   end

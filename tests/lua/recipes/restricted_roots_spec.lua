@@ -143,11 +143,11 @@ describe("a restricted root", function()
       assert.equal("ann:cdrwa,bob:cdrwa", acl_of("/q-failed"))
     end)
 
-    it("gives its ACL to that folder although it is hidden, if the item's has the same users", function()
+    it("lets a worker that cannot read its ACL fail an item, with a warning about the open folder", function()
       create("/q", "ann:cdrwa,bob:dr")
-      assert(fail(bob, "ann:cdrwa,bob:ra,cid:r"))
-      assert.equal("ann:cdrwa,bob:cdr", acl_of("/q-failed"))
-      assert(assert(bob:queue("/q"):failed())[1] and assert(ann:queue("/q"):failed())[1]:release())
+      assert(fail(bob, "ann:cdrwa,bob:ra"))
+      assert.same({ "open", 1 }, { acl_of("/q-failed"), #known.warned() })
+      assert.matches("^/q%-failed is created open, .*permission a on /q; .*setAcl", known.warned()[1])
     end)
 
     for _, text in ipairs({ "host:cdrwa", "eve:cdrwa,world:dr", "world:dr", "ann:cdr,world:a" }) do
@@ -216,14 +216,12 @@ describe("a restricted root", function()
       assert(first:close() and second:close())
     end)
 
-    for text, expected in pairs({ ["ann:cdrwa,bob:ra"] = "ann:cdrwa,bob:cdrw", ["world:cdrwa"] = "open" }) do
-      it("gets folders from a worker that cannot read the ACL of Tasks, for a task with " .. text, function()
-        create("/r/Tasks", "ann:cdrwa,bob:cdrw")
-        local pool = work(bob)
-        assert(pool:result(assert(ann:tasks("/r"):submit("job", "", { acl = acl(text) })), 30) and pool:close())
-        assert.same({ expected, expected }, { acl_of("/r/Status"), acl_of("/r/Failed") })
-      end)
-    end
+    it("gets open folders for an open task from a worker that cannot read the ACL of Tasks", function()
+      create("/r/Tasks", "ann:cdrwa,bob:cdrw")
+      local pool = work(bob)
+      assert(pool:result(assert(ann:tasks("/r"):submit("job", "", { acl = "open" })), 30) and pool:close())
+      assert.same({ "open", "open" }, { acl_of("/r/Status"), acl_of("/r/Failed") })
+    end)
 
     it("gets no task back from an open Failed", function()
       create("/r/Tasks", "ann:cdrwa")

@@ -103,7 +103,7 @@ describe("a copy of a restricted node", function()
       { queue = "ann:cdrw,bob:cr", item = "world:ra", letter = "world:cdra", folder = "ann:cdrwa,bob:cdr" },
       { queue = "world:r,ann:cd,bob:c", item = "world:r", letter = "world:cdr", folder = "ann:cdrwa,bob:cdr" },
       { queue = "ann:cdrw,bob:cr", item = "world:r,ann:rwa,bob:ra", letter = "world:r,ann:cdrwa,bob:cdra",
-        again = "world:r,ann:cdrwa,bob:ra" },
+        again = "world:r,ann:cdrwa,bob:ra", folder = "ann:cdrwa,bob:cdr" },
     }) do
       it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
         assert(ann:create("/q", "", { acl = acl(case.queue) }))

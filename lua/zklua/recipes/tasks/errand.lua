@@ -222,8 +222,9 @@ function M.run(client, worker, task, places, handler, held)
       worker.pinned[task.name] = nil
     end
   end
-  local is_left = code == "NOAUTH" and worker.marks:deny(self, message, worker.draining)
-  if again == nil and code ~= "LOST" and not is_left then
+  if code == "NOAUTH" then
+    worker.marks:deny(self, message, worker.draining)
+  elseif again == nil and code ~= "LOST" then
     return nil, message, code
   end
   return true

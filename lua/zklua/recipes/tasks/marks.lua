@@ -268,23 +268,23 @@ end
 ---@param task zklua.Placed
 ---@param message string
 ---@param stop zklua.Flag
----@return boolean is_marked
 function Marks:deny(task, message, stop)
   local runtime = self.client.runtime
+  if runtime:now() >= (self.quiet_until or 0) then
+    self.quiet_until = runtime:now() + RECHECK
+    self.client.connection:log("error", ("cannot run %s: %s. It waits for that, or for another worker; further such "
+      .. "tasks are not reported for %d s"):format(task.name, message, RECHECK))
+  end
   local mark = self:write(task, "denied", "", stop)
   if not mark then
-    return false
-  elseif runtime:now() >= (self.quiet_until or 0) then
-    self.quiet_until = runtime:now() + RECHECK
-    self.client.connection:log("error", ("cannot run %s: %s. It is left to other workers, and further such tasks are "
-      .. "not reported for %d s"):format(task.name, message, RECHECK))
+    stop:wait(REVIEW)
+    return
   end
   runtime:daemon(function()
     if runtime:sleep(RECHECK) and self.marks[task.name] == mark and mark.word == "denied" then
       self:remove(task.name)
     end
   end)
-  return true
 end
 
 --- Returns why a last attempt is likely to fail on this worker, if it is: a mark's word, and when a crash stops being a
