@@ -21,14 +21,12 @@ local function identity(entry, node)
   return entry.scheme .. ":" .. (is_masked and entry.id:gsub(":[^:]*$", "") or entry.id)
 end
 
--- Returns the folder's ACL; nil means the client's default, and false that the parent's is hidden.
+-- Returns the folder's ACL; nil means the client's default.
 ---@param folder zklua.SideFolder
 ---@param parent zklua.OriginalAcl
----@return zklua.LetteredEntry[]|false|nil
+---@return zklua.LetteredEntry[]|nil
 local function acl_of(folder, parent)
-  if parent.is_hidden or parent.is_incomplete then
-    return false
-  elseif parent.is_missing or acl_copy.is_open(parent.acl) then
+  if not parent.acl or parent.is_incomplete or acl_copy.is_open(parent.acl) then
     return nil
   end
   local list = {}
@@ -118,7 +116,8 @@ function M.prepare(client, folder, item, limit)
     return nil, own, code
   end
   local acl, message = acl_of(folder, parent), nil
-  if own.is_missing and acl == false and not (client.connection.acl or parent.world:find("[da]")) then
+  local is_hidden = parent.is_hidden or parent.is_incomplete
+  if own.is_missing and is_hidden and not (client.connection.acl or parent.world:find("[da]")) then
     if not (item and (folder.has_letters or acl_copy.is_open(item.acl))) then
       return acl_copy.refuse(parent)
     end
@@ -130,12 +129,12 @@ function M.prepare(client, folder, item, limit)
   end
   repeat
     if own.is_missing then
-      message, code = select(2, retry.ensure(client, folder.path, client:never(), acl or nil))
+      message, code = select(2, retry.ensure(client, folder.path, client:never(), acl))
     elseif acl then
       message, code = select(2, client:set_acl(folder.path, acl, { version = own.stat.aversion,
         deadline = limit.deadline }))
     end
-    acl = code == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl or nil) or nil
+    acl = code == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl) or nil
   until not acl
   if code and (own.is_missing or code ~= "BADVERSION" and code ~= "NOAUTH") then
     return nil, message, code
