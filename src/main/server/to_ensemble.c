@@ -361,6 +361,7 @@ static int export_directory(struct export *export, const char *name, const char 
     if (report.text[0] != '\0') zkl_complain("%s: %s", name, report.text);
     export->source = &directory;
     done = done && make_all(export, server, out);
+    export->source = NULL;
     if (done) print_next_steps(export, server);
     if (done && directory.other_keys[0] != '\0') {
         zkl_complain("note: these settings of %s were not copied: %s; add those that you need to "
