@@ -304,7 +304,7 @@ describe("the record of authentication #once", function()
     refused("server out/server.1/zoo.cfg")
   end)
 
-  it("refuses options that keep only one of two demands", function()
+  it("refuses options that keep only one of two demands #extra", function()
     local made = certificates.new():issue("server")
     finally(function() made:remove() end)
     local tls = ("server --data data --listen tls:127.0.0.1:%d --cert %s --key %s")
