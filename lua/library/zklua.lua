@@ -7105,8 +7105,9 @@ function Tasks:result(name, options) end
 --- clients list `PATH/Status`; it matters for kinds of more than 11 bytes.
 ---
 --- One worker cleans up when the pool has started half as many tasks as the last cleanup kept, and at least 1,000. For
---- that count, each report and the end of a task with a restricted ACL are further starts. Each worker checks
---- the count when it starts and after every 50 tasks, so with N workers the pool can hold about
+--- that count, each report and the end of a task with a restricted ACL are further starts.
+---
+--- Each worker checks the count when it starts and after every 50 tasks, so with N workers the pool can hold about
 --- 30,000 + 50 × N results. A worker cleans up sooner if it has stored 1,000 results that take half of a limit. The
 --- workers keep the schedule in the data of `PATH/Status`; without permission to write it, each one cleans up.
 ---
