@@ -132,7 +132,7 @@ function aside.list(client, place, deadline, names)
   end)
   if ok then
     ok, message, code = client:read_children(path, names, limit, function(at, data, stat)
-      local parts, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
+      local parts, reason = items.unpack(place.layout, data), reason_of[at] -- nil: another client has removed it
       by_path[at] = reason and { data = parts and parts[1] or data, reason = reason, path = at, _data = data,
         _path = at, _stat = stat, _place = place, _new_item = way_back(place, paths.name(at)) } or by_path[at]
     end, deny)
