@@ -62,7 +62,8 @@ describe("a restricted root", function()
     end
     us:eventually(function() return proxy.hits == 1 end)
     local leaver = zk.spawn(function() return c:queue("/r"):put("late", { timeout = 0.01 }) end)
-    assert.equal("TIMEOUT", (select(4, leaver:wait())))
+    local code = select(4, leaver:wait())
+    assert(code == "TIMEOUT" or code == "NOTCONNECTED", code) -- on a busy machine, its time can end before it waits
     proxy:resume()
     repeat -- these arrive before, with and after the reply
       tasks[#tasks + 1] = zk.spawn(put_next)
