@@ -287,11 +287,14 @@ function Tasks:work(options)
     draining = flags.new(client.runtime), abandoned = flags.new(client.runtime) }
   paths.named(self.Workers, worker.id)
   local function data()
-    return placement.encode(options.weight or 1, worker.slots:limit(), handlers)
+    return placement.encode(options.weight or 1, worker.marks.blocking > 0 and 0 or worker.slots:limit(), handlers)
+  end
+  local function publish()
+    share:set_data(data())
   end
   worker.slots = slots.new(client.runtime, { most = options.tasks or math.huge, pause = worker.pause,
-    draining = worker.draining, on_change = function() share:set_data(data()) end })
-  worker.marks = marks.new(client, self.Locks, worker.id, function(name) return share:notes(name) end)
+    draining = worker.draining, on_change = publish })
+  worker.marks = marks.new(client, self.Locks, worker.id, function(name) return share:notes(name) end, publish)
   local grace = graces.of_function(client, options.grace, self._grace)
   local new_share = options.policy and shares.new or standby.new -- a custom policy may choose any worker
   share = new_share(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
@@ -304,7 +307,7 @@ function Tasks:work(options)
   self._working[#self._working + 1] = share
   local function stop()
     worker.draining:set()
-    share:set_data(data())
+    publish()
     share:drain()
     client.runtime:daemon(function()
       client.runtime:sleep(options.drain + LAST)

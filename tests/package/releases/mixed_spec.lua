@@ -130,6 +130,21 @@ describe("the last release #slow #once", function()
     assert.matches('"every":100[,}]', command(old, "once", "--list", "--json"))
   end)
 
+  it("gets a task that a current worker may not run", function()
+    local servers = release:serve_memory().connect_string
+    assert.equal("old\tnew\n", run({ new, "-s", servers, "-e", RESTRICTED .. ([[
+      local WORK = "zk.connect():tasks('/pool'):work{ id = 'z', settle = 0, "
+        .. "handlers = { pay = function() return 'old' end } }"
+      local old = zk.spawn(zk.run, { %q, "-s", %q, "-e", WORK }, { env = { ZKLUA_AUTH = "digest:ann:x" } })
+      zk.spawn(pool.work, pool, { id = "a", settle = 0, handlers = { ["*"] = function() return "new" end } })
+      repeat zk.sleep(0.05) until #(c:children("/pool/Workers") or {}) == 2
+      acl[2] = zk.acl.digest("bob", "x", "rw")
+      print(assert(pool:result(assert(pool:submit("pay", "", { acl = acl })), 50)),
+        assert(pool:result(assert(pool:submit("other")), 50)))
+      pool:close()
+      old:cancel()]]):format(old, servers) }, { env = { ZKLUA_AUTH = "digest:bob:x" } }))
+  end)
+
   it("shares restricted settings, dead letters and failed tasks with a current client of another user", function()
     for owner, other in pairs({ [old] = new, [new] = old }) do
       local servers = release:serve_memory().connect_string

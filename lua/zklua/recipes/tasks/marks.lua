@@ -10,6 +10,7 @@
 ---   doubt   this worker may be broken: level 1
 ---
 --- With the word `denied`, the worker lacks a permission, and does not get the task. That mark ends after a minute.
+--- A worker of 1.2 reads no marks, and would keep leaving the task to this one, which therefore takes none meanwhile.
 ---
 --- While " wait" follows the word, the task waits for a slot of the lowest level, which must be below that of the
 --- mark's worker. Only a last attempt does that, and the mark's worker ends the wait.
@@ -29,6 +30,7 @@ local LOG_AFTER = 60 -- seconds of a wait
 ---@class zklua.TaskMark
 ---@field word "broken"|"failed"|"host"|"doubt"|"denied"
 ---@field node zklua.Member|nil
+---@field blocks boolean|nil  this worker takes no tasks while it has the mark
 ---@field is_taken boolean|nil  another worker has the task
 ---@field timer zklua.Task|nil  ends the wait; it stays set, since an attempt waits only once
 
@@ -46,6 +48,8 @@ local LOG_AFTER = 60 -- seconds of a wait
 ---@field private taken_at number  when another worker last took a task that was waiting
 ---@field private marks table<string, zklua.TaskMark>  by task
 ---@field private count integer
+---@field blocking integer  the marks that block
+---@field private on_change fun()  of `blocking`
 ---@field private quiet_until number|nil  for errors about permissions
 ---@field private has_logged boolean|nil
 local Marks = {}
@@ -111,10 +115,12 @@ end
 ---@param folder string  of the locks
 ---@param id string
 ---@param notes_of fun(name: string): table<string, string>|nil
+---@param on_change fun()
 ---@return zklua.TaskMarks
-function M.new(client, folder, id, notes_of)
+function M.new(client, folder, id, notes_of, on_change)
   return setmetatable({ client = client, folder = folder, id = id, notes_of = notes_of, began = client.runtime:now(),
-    taken_at = -math.huge, marks = {}, count = 0, failures = {}, workers = {}, size = 0 }, Marks)
+    taken_at = -math.huge, marks = {}, count = 0, failures = {}, workers = {}, size = 0, blocking = 0,
+    on_change = on_change }, Marks)
 end
 
 ---@private
@@ -127,6 +133,10 @@ function Marks:remove(name)
   end
   if mark.node then
     mark.node:_stop()
+  end
+  if mark.blocks then
+    self.blocking = self.blocking - 1
+    self.on_change()
   end
 end
 
@@ -280,8 +290,14 @@ function Marks:deny(task, message, stop)
     stop:wait(REVIEW)
     return
   end
+  for _, worker in ipairs(self.marks[task.name] == mark and self.workers or {}) do
+    if not (mark.blocks or worker.reads_marks) and (worker.kinds[task.kind] or worker.kinds["*"]) then
+      mark.blocks, self.blocking = true, self.blocking + 1
+      self.on_change()
+    end
+  end
   runtime:daemon(function()
-    if runtime:sleep(RECHECK) and self.marks[task.name] == mark and mark.word == "denied" then
+    if runtime:sleep(RECHECK) and self.marks[task.name] == mark and (mark.blocks or mark.word == "denied") then
       self:remove(task.name)
     end
   end)
