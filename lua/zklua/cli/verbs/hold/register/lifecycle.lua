@@ -1,5 +1,5 @@
 --- The order of events in `register`: start the command, check it, register it; deregister it, drain it, stop it.
-local health_check = require "zklua.cli.verbs.hold.register.health_check"
+local health_check = require "zklua.cli.verbs.hold.health_check"
 local hold = require "zklua.cli.verbs.hold.run"
 local registrations = require "zklua.cli.verbs.hold.register.registration"
 local uv = require "luv"
