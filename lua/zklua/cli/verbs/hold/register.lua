@@ -1,3 +1,4 @@
+local check_options = require "zklua.cli.verbs.hold.check_options"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local hold = require "zklua.cli.verbs.hold.run"
 local lifecycle = require "zklua.cli.verbs.hold.register.lifecycle"
@@ -20,11 +21,11 @@ return {
       range = { least = 0, most = 1000000 } },
     { "--meta KEY=VALUE", "metadata, such as zone=a; can be repeated", repeatable = true },
     { "--check COMMAND", "a health check, run by /bin/sh; it passes if it exits with status 0" },
-    { "--check-interval TIME", "the pause between checks (default: 2s; minimum: 100ms)", requires = "--check" },
-    { "--check-timeout TIME", "kill a check after TIME, and count it as failed (default: 5s)", requires = "--check" },
-    { "--fall N", "deregister after N failed checks in a row (default: 1)", requires = "--check" },
+    check_options.INTERVAL, check_options.TIMEOUT,
+    { "--fall N", "deregister after N failed checks in a row (default: 1)", requires = "--check",
+      range = { least = 1 } },
     { "--rise N", "register after N passed checks in a row, also the first time (default: 1)",
-      requires = "--check" },
+      requires = "--check", range = { least = 1 } },
     { "--drain TIME", "how long to wait after deregistering on SIGTERM (default: 5s; 0 without COMMAND)" },
   },
   details = [[

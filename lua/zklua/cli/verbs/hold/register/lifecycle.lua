@@ -45,13 +45,13 @@ end
 -- towards a change of state.
 ---@param reap fun()|nil
 function Backend:follow_checks(reap)
-  local settings, registration = self.settings, self.registration
+  local settings, registration = assert(self.settings.check), self.registration
   local is_healthy, last, in_a_row = false, nil, 0
   repeat
     if reap then
       reap()
     end
-    local passed, reason = health_check.run(self.runtime, settings.check, settings.check_timeout)
+    local passed, reason = health_check.run(self.runtime, settings.command, settings.timeout)
     if passed == nil then
       return
     end
@@ -69,7 +69,7 @@ function Backend:follow_checks(reap)
         self.runtime:shield(registration.stop, registration)
       end
     end
-  until not self.runtime:sleep(settings.check_interval)
+  until not self.runtime:sleep(settings.interval)
 end
 
 ---@param reap fun()|nil  waits for the orphans of earlier checks, if this process adopts them

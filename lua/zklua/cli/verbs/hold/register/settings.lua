@@ -1,12 +1,11 @@
 --- Validates the arguments of `register`, and fills in their defaults.
-local duration = require "zklua.cli.display.duration"
+local check_options = require "zklua.cli.verbs.hold.check_options"
 local layouts = require "zklua.layouts.services"
 local paths = require "zklua.base.path"
 local uv = require "luv"
 
 local M = {}
 
-local INTERVAL_MIN = 0.1 -- seconds
 local SPRING_PAYLOAD = "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance"
 
 ---@class zklua.register.Instance: zklua.InstanceFields
@@ -18,12 +17,8 @@ local SPRING_PAYLOAD = "org.springframework.cloud.zookeeper.discovery.ZookeeperI
 ---@field layout table  one of zklua.layouts.services
 ---@field folder string  the parent of the instance's node
 ---@field instance zklua.register.Instance
----@field check string|nil
----@field check_interval number  seconds, as are the next two
----@field check_timeout number
----@field drain number
----@field fall integer  failed checks in a row that deregister the instance
----@field rise integer  passed checks in a row that register it
+---@field check zklua.CheckSettings|false
+---@field drain number  seconds
 
 -- Returns the canonical form of an IPv6 address, or nil. A numeric lookup sends no query.
 ---@param text string
@@ -112,25 +107,6 @@ local function read_instance(args)
 end
 
 ---@param args table
----@return table<string, number>|nil seconds, string|nil problem
-local function read_times(args)
-  local times = { check_interval = 2, check_timeout = 5, drain = args.command and 5 or 0 }
-  for _, name in ipairs({ "check_interval", "check_timeout", "drain" }) do
-    local option = "--" .. name:gsub("_", "-")
-    if args[name] then
-      local seconds, problem = duration.read(args[name])
-      if not seconds then
-        return nil, option .. ": " .. problem
-      elseif name ~= "drain" and seconds < INTERVAL_MIN then
-        return nil, ("invalid %s %s: expected at least 100ms"):format(option, args[name])
-      end
-      times[name] = seconds
-    end
-  end
-  return times
-end
-
----@param args table
 ---@param base string
 ---@return string|nil
 local function problem_of(args, base)
@@ -141,13 +117,6 @@ local function problem_of(args, base)
       args.dialect == "dubbo" and ' without "?" or "&"' or "")
   elseif paths.problem(base) then
     return ("invalid --path %q: it %s"):format(base, paths.problem(base))
-  elseif args.check and not args.check:find("%S") then
-    return "--check is empty: give a shell command"
-  end
-  for _, name in ipairs({ "fall", "rise" }) do
-    if args[name] and args[name] < 1 then
-      return ("invalid --%s %.0f: expected 1 or more"):format(name, args[name])
-    end
   end
 end
 
@@ -158,14 +127,13 @@ function M.read(args)
   local is_dubbo = args.dialect == "dubbo"
   local base = args.path and args.path:gsub("(.)/$", "%1") or is_dubbo and "/dubbo" or "/services"
   local layout = is_dubbo and layouts.dubbo or layouts.curator
-  local problem, instance, times = problem_of(args, base), nil, nil
+  local check, bad_check = check_options.read(args, 1)
+  local drain, bad_drain = check_options.seconds(args, "drain", args.command and 5 or 0, true)
+  local problem, instance = problem_of(args, base) or bad_check or bad_drain, nil
   if not problem then
     instance, problem = read_instance(args)
   end
-  if instance then
-    times, problem = read_times(args)
-  end
-  if not (instance and times) then
+  if not instance then
     return nil, problem
   end
   local name, why = layout.write(args.service, instance)
@@ -174,9 +142,7 @@ function M.read(args)
   end
   return {
     service = args.service, label = args.service .. " " .. args.host_port, layout = layout, instance = instance,
-    folder = paths.child(base, args.service) .. layout.folders.providers, check = args.check,
-    check_interval = times.check_interval, check_timeout = times.check_timeout, drain = times.drain,
-    fall = args.fall or 1, rise = args.rise or 1,
+    folder = paths.child(base, args.service) .. layout.folders.providers, check = check, drain = drain,
   }
 end
 
