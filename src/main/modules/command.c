@@ -236,7 +236,8 @@ static int command_begin(lua_State *L)
     return 3;
 }
 
-/* asked(): the signal that was to end all of this; and whether the front is gone. */
+/* asked(): the signal that was to end all of this; whether the front is gone; and whether
+ * SIGTERM or SIGINT has arrived. */
 static int command_asked(lua_State *L)
 {
     struct zkl_front *front = check_front(L);
@@ -246,7 +247,8 @@ static int command_asked(lua_State *L)
     else
         lua_pushnil(L);
     lua_pushboolean(L, getppid() != front->pid);
-    return 2;
+    lua_pushboolean(L, atomic_load(&front->is_ending));
+    return 3;
 }
 
 /* defer(): the next SIGTERM or SIGINT does not reach the command until `deliver`. Returns the

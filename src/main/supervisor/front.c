@@ -303,6 +303,7 @@ static void pass_on(struct zkl_front *front, const siginfo_t *about)
         int none = 0;
         atomic_compare_exchange_strong(&front->asked, &none, signal);
     }
+    if (signal == SIGTERM || signal == SIGINT) atomic_store(&front->is_ending, true);
     if (command <= 0) {
         kill(front->keeper, signal);
     } else if (defer(front, about)) {

@@ -48,6 +48,7 @@ struct zkl_front {
     atomic_llong told_until_us; /* when it was to be killed that has got SIGTERM; 0: it has not */
     atomic_int refused;     /* the last process of which was said that we may not signal it */
     atomic_int asked;       /* the first signal that was to end all of this, or 0 */
+    atomic_bool is_ending;  /* SIGTERM or SIGINT has arrived, first or after a SIGHUP */
     atomic_int ends_by;     /* the signal that the front is to end by, as the command did */
     atomic_bool defers;     /* the next SIGTERM or SIGINT is to be deferred */
     atomic_int deferred;    /* the signal that the keeper has yet to deliver, or 0 */

@@ -34,6 +34,7 @@ local CASES = {
   ["semaphore --conflict-exit-code"] = { "semaphore -w 1 -E @ /a 1 -- true", {}, { "256" } },
   ["semaphore N"] = { "semaphore /a @ -- true", { "2147483648" }, { "0", "9007199254740993", HUGE } },
   ["elect --priority"] = { "elect --priority @ /a -- true", {}, { "-1", "1000" } },
+  ["elect --fall"] = { "elect --check true --fall @ /a -- true", { HUGE }, { "0" } },
   ["once --tries"] = { "once -t @ /a -- true", { "2147483648" }, { "0", "9007199254740993" } },
   ["register --weight"] = { "register --weight @ a 127.0.0.1:1 -- true", {}, { "-1", "1000001" } },
   ["register --fall"] = { "register --check true --fall @ a 127.0.0.1:1 -- true", { HUGE }, { "0" } },

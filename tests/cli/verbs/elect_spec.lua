@@ -5,6 +5,7 @@ local json = require "zklua.cli.display.json"
 local program = require "support.program"
 local rules = require "zklua.cli.page.rules"
 local terminal = require "support.terminal"
+local uv = require "luv"
 local verbs = require "zklua.cli.verbs"
 local zk = require "zklua"
 
@@ -83,6 +84,87 @@ describe("elect and elections --appoint, as processes #once", function()
     assert.equal("start a, stop a, start b, stop b, start a, ", logged())
   end)
 
+  describe("with --check", function()
+    local function checked(path, check, service, ...)
+      local line = { program.zklua(), "-s", address, "elect", path, "--check", check, "--check-interval", "100ms", ... }
+      for _, word in ipairs({ "--", "sh", "-c", service, log }) do
+        line[#line + 1] = word
+      end
+      running[#running + 1] = program.start(line, { env = { LOG = log } })
+      return running[#running]
+    end
+
+    it("terminates a stopped service, and only then hands over; a standby runs no check", function()
+      -- The check needs an answer from the service.
+      local a = checked("/hung", [[: > "$LOG.asked"; while [ -e "$LOG.asked" ]; do sleep 0.02; done]],
+        [[trap 'sleep 0.2; echo "stop a" >> "$0"; exit 0' TERM; echo "pid $$"
+          while :; do rm -f "$0.asked"; sleep 0.02; done]], "--check-timeout", "500ms")
+      finally(function() os.remove(log .. ".asked") end)
+      local pid = a:says("pid (%d+)")
+      a:says("health check passed", "stderr")
+      local b = checked("/hung", 'echo "check $ZKLUA_HOLDER" >> "$LOG"', SERVICE, "--id", "b")
+      await_listing("/hung", "1 waiting: b")
+      uv.kill(tonumber(pid), "sigstop")
+      local result = a:finish()
+      assert.equal(79, result.code)
+      assert.matches("failed %(3 of 3%): timed out after 0.5 s\n[^\n]*stepping down", result.stderr)
+      b:says("health check passed", "stderr")
+      assert.matches("^stop a, .*check b, ", logged())
+    end)
+
+    it("kills what ignores SIGTERM after 5 s, before a standby starts #heavy", function()
+      local stubborn = [[trap '' TERM; echo leading; while :; do echo old >> "$0"; sleep 0.02; done]]
+      local parent = checked("/parent", '[ ! -e "$LOG.sick" ]', stubborn)
+      local child = checked("/child", '[ ! -e "$LOG.sick" ]', "(" .. stubborn .. ") & wait")
+      finally(function() os.remove(log .. ".sick") end)
+      parent:says("health check passed", "stderr")
+      child:says("health check passed", "stderr")
+      local standbys = { candidate("/parent", "--id", "b"), candidate("/child", "--id", "b") }
+      local began = zk.now()
+      assert(io.open(log .. ".sick", "w")):close()
+      for _, standby in ipairs(standbys) do
+        standby:says("leading")
+        assert.is_true(zk.now() - began >= 5)
+      end
+      assert.same({ 79, 79 }, { child:finish().code, parent:finish().code })
+      assert.matches("start b, $", logged())
+    end)
+
+    it("ignores the failures of a slow start, and a failure between passes", function()
+      local a = checked("/slow", [[echo >> "$LOG"; n=$(wc -l < "$LOG"); [ $n -gt 6 ] && [ $n -ne 8 ] && [ $n -ne 9 ] ]],
+        [[until [ $(wc -l < "$0") -gt 11 ]; do sleep 0.02; done]])
+      local result = a:finish()
+      assert.equal(0, result.code)
+      assert.equal("failed: passed failed (1 of 3): failed (2 of 3): passed ",
+        (result.stderr:gsub("[^\n]*health check ([^:\n]*:?)[^\n]*\n", "%1 ")))
+    end)
+
+    it("counts failures after the start period", function()
+      local result = checked("/never", "false", "sleep 60", "--check-start-period", "500ms", "--fall", "1"):finish()
+      assert.equal(79, result.code)
+      assert.is_true(result.seconds >= 0.5)
+    end)
+
+    it("continues after SIGHUP, and does not cut a shutdown short", function()
+      local a = checked("/graceful", '[ ! -s "$LOG" ]', [[trap 'echo reloaded' HUP; echo leading
+        trap 'echo closed > "$0"; sleep 0.6; exit 3' TERM; while :; do sleep 0.02; done]], "--fall", "1")
+      a:says("leading")
+      a:says("health check passed", "stderr")
+      a:kill("sighup")
+      a:says("reloaded")
+      a:kill("sigterm")
+      assert.equal(3, a:finish().code)
+
+      local b = checked("/reloaded", '[ ! -e "$LOG.sick" ]',
+        [[trap ': > "$0.sick"' HUP; echo leading; while :; do sleep 0.02; done]])
+      finally(function() os.remove(log .. ".sick") end)
+      b:says("leading")
+      b:says("health check passed", "stderr")
+      b:kill("sighup")
+      assert.equal(79, b:finish().code)
+    end)
+  end)
+
   it("appoints by the default id", function()
     candidate("/default", "--id", "a"):says("leading")
     local standby = candidate("/default")
@@ -112,6 +194,11 @@ describe("elect", function()
     ["--id ''"] = "--id is empty",
     ["--id " .. ("x"):rep(201)] = "expected 1 to 200 bytes, got 201",
     ["--id a__REVOKE__"] = "its ending is reserved",
+    ["--fall 2"] = "--fall requires --check",
+    ["--check-start-period 1"] = "--check-start-period requires --check",
+    ["--check ' '"] = "--check is empty",
+    ["--check true --check-start-period soon"] = "--check-start-period: ",
+    ["--check true --check-interval 0"] = "expected at least 100ms",
     ["--priority -1"] = "invalid --priority -1: expected 0 to 999",
     ["--priority 1000"] = "invalid --priority 1000: expected 0 to 999",
     ["--priority high"] = "expected an integer",

@@ -11,6 +11,8 @@ local SECONDS_MIN = 0.1
 ---@field timeout number  seconds
 ---@field fall integer  failed checks in a row that make the service unhealthy
 ---@field rise integer  passed checks in a row that make it healthy
+---@field start_period number|nil  the service starts as healthy, and its failures count after that many seconds, or
+---  after the first pass; nil: it starts as unhealthy
 
 --- The rows of a command's `options` that are the same for each repeated check.
 M.INTERVAL = { "--check-interval TIME", "the pause between checks (default: 2s; minimum: 100ms)", requires = "--check" }

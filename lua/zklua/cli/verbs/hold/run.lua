@@ -25,6 +25,7 @@ function M.status()
   return STATUS
 end
 local LOST, CANNOT_RUN = 70, 126
+M.KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL at a time limit or after failed checks, as in zk.run
 M.TIMED_OUT = 124 -- the exit status of timeout(1)
 
 --- The end of the help of `lock`, `once` and `elect`.
@@ -64,8 +65,6 @@ local START_WAIT = 2 / 3
 local REACH_LEAST, REACH_LIST = 1, 3
 --- Seconds for what a command that was ended leaves behind, to end as well.
 local LEFTOVERS = 2
---- Seconds from SIGTERM to SIGKILL at a time limit, as in zk.run.
-local KILL_AFTER = 5
 --- Seconds of waiting for an earlier command on `local:` until a warning is logged and polling slows down.
 local SEAL_WARNING = 1
 
@@ -316,7 +315,8 @@ end
 ---@field started_file string|nil  the value of --started-file
 ---@field timeout number|nil  the time limit of the calling task, which causes SIGTERM; this adds the SIGKILL
 ---@field on_start fun()|nil  called when the command has started
----@field on_exit fun()|nil  called when it has exited, before its remaining processes are terminated
+---@field on_exit (fun(): number|nil)|nil  called when it has exited, before its remaining processes are terminated; may
+---  return the seconds until they get SIGKILL, even after a normal exit
 
 ---@class zklua.hold.Result
 ---@field code integer|nil    its exit status; nil: a signal ended it
@@ -400,23 +400,21 @@ function M.run(client, command, words, options)
     options.on_start()
   end
   local killer = options.timeout and runtime:daemon(function()
-    return runtime:sleep(options.timeout + KILL_AFTER) and command.signal(KILL)
+    return runtime:sleep(options.timeout + M.KILL_AFTER) and command.signal(KILL)
   end)
   self:wait()
   if killer then
     killer:cancel()
   end
-  if options.on_exit then
-    runtime:shield(options.on_exit)
-  end
+  local patience = options.on_exit and select(2, runtime:shield(options.on_exit))
   if off_asked then
     off_asked()
   end
   uv.close(poll)
   local code, signal, lost = command.collect(descriptor)
   local asked = command.asked()
-  if signal or lost or left or asked or self.stopped then
-    runtime:shield(self.end_all, self, lost and 0 or LEFTOVERS)
+  if signal or lost or left or asked or self.stopped or patience then
+    runtime:shield(self.end_all, self, lost and 0 or patience or LEFTOVERS)
   end
   if held then
     stop_renewing()

@@ -1,5 +1,5 @@
 --- The order of events in `register`: start the command, check it, register it; deregister it, drain it, stop it.
-local health_check = require "zklua.cli.verbs.hold.health_check"
+local health_monitor = require "zklua.cli.verbs.hold.health_monitor"
 local hold = require "zklua.cli.verbs.hold.run"
 local registrations = require "zklua.cli.verbs.hold.register.registration"
 local uv = require "luv"
@@ -41,41 +41,19 @@ local function new_backend(sh, client, settings, on_rejected)
   return self
 end
 
--- Runs the checks until the task is cancelled. A result is logged if it differs from the last one, or if it counts
--- towards a change of state.
----@param reap fun()|nil
-function Backend:follow_checks(reap)
-  local settings, registration = assert(self.settings.check), self.registration
-  local is_healthy, last, in_a_row = false, nil, 0
-  repeat
-    if reap then
-      reap()
-    end
-    local passed, reason = health_check.run(self.runtime, settings.command, settings.timeout)
-    if passed == nil then
-      return
-    end
-    last, in_a_row = passed, passed == last and in_a_row + 1 or 1
-    local counts, needed = passed ~= is_healthy, passed and settings.rise or settings.fall
-    if counts or in_a_row == 1 then
-      local progress = counts and needed > 1 and (" (%d of %.0f)"):format(in_a_row, needed) or ""
-      self.log(passed and "health check passed" .. progress or ("health check failed%s: %s"):format(progress, reason))
-    end
-    if counts and in_a_row == needed then
-      is_healthy = passed
-      if passed then
-        registration:start()
-      else
-        self.runtime:shield(registration.stop, registration)
-      end
-    end
-  until not self.runtime:sleep(settings.interval)
-end
-
 ---@param reap fun()|nil  waits for the orphans of earlier checks, if this process adopts them
 function Backend:start(reap)
   if self.settings.check then
-    self.task = self.runtime:daemon(self.follow_checks, self, reap)
+    self.task = self.runtime:daemon(health_monitor, self.runtime, self.settings.check, {
+      log = self.log, reap = reap,
+      on_change = function(is_healthy)
+        if is_healthy then
+          self.registration:start()
+        else
+          self.runtime:shield(self.registration.stop, self.registration)
+        end
+      end,
+    })
   else
     self.registration:start()
   end
