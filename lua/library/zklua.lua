@@ -845,7 +845,8 @@ function zk.connect(servers, options) end
 --- the main chunk ends:
 ---
 --- * The zklua executable cancels the unfinished tasks. It gives them 5 s to return, or the *grace period* of a *hold*
----   if that is longer. A task that computes for 0.2 s without waiting is interrupted with an error.
+---   if that is longer. A task that computes for 0.2 s without waiting is interrupted with an error. Neither limit
+---   applies to the `step_down` of `election:campaign`.
 --- * Another Lua interpreter exits without resuming them.
 ---
 --- If you run the event loop yourself, unfinished tasks keep the loop running.
@@ -1295,6 +1296,9 @@ function Channel:close() end
 --- A child is not bound under a plain `acquire`, after a release, inside `zk.shield`, or in a task that the function
 --- has started with `zk.spawn`. `held:release()` also unbinds a child that is still running, so first wait for the
 --- child or cancel its task.
+---
+--- After LOST or a cancellation, `zk.run` starts no child. Under a hold, the first such call logs a warning. Run cleanup
+--- commands in `zk.shield`, or in the `step_down` of `election:campaign`.
 ---
 --- #### Time between SIGTERM and SIGKILL
 ---
@@ -4193,6 +4197,11 @@ function Multilock:try(options) end
 ---@return zklua.Election election  the election
 function Client:election(path, options) end
 
+--- Options of `election:campaign`.
+---@class zklua.CampaignOptions
+---@field grace zklua.Grace|nil  default: the election's
+---@field step_down (fun(term: zklua.Held): ...)|nil  runs shielded after each *term*, before a successor starts
+
 --- A leader election, as returned by `c:election`.
 ---@class zklua.Election
 local Election = {}
@@ -4218,15 +4227,28 @@ local Election = {}
 --- `assert(term:set(...))` does in an outage. That includes LOST, CONNECTIONLOSS, NOTCONNECTED, SESSIONEXPIRED, and the
 --- TIMEOUT of a request. Such an error ends the term. It is logged as a warning, unless it only reports an appointment.
 ---
+--- #### Undoing a promotion with `step_down`
+---
+--- `step_down(term)` runs after each call of `fn`, however it has ended: by a return, an error, LOST, an appointment,
+--- `election:resign` or SIGTERM. It is shielded as in `zk.shield`, so its waits and commands work, and it has no time
+--- limit. While the session lives, no successor starts until it returns, unless another client deletes the leader's
+--- node. To finish before the session can expire in an outage, set `grace`. `term:release()` runs it first.
+---
+--- If `step_down` raises an error, or returns nil and a message, the term ends, and `campaign` raises that error. So
+--- retry in it what must succeed. If `fn` has raised an error too, that one is raised, and the other is logged.
+---
+--- It does not run if the process is killed or calls `os.exit`. An nginx worker that exits waits only 3 s for it.
+---
 --- #### Stepping down at SIGTERM
 ---
 --- At SIGTERM, the zklua executable cancels the main *task*, and waits for it without a time limit. It then cancels the
---- other tasks, and waits for them for 5 s, or for their `grace` if that is longer. Put step-down code that waits into
---- `zk.shield`.
+--- other tasks. It waits for those that lead with a `step_down` without a limit, and for the rest for 5 s, or for their
+--- `grace` if that is longer.
 ---
---- After the signal, code that blocks for 0.2 s raises the error "interrupted". A running `os.execute` finishes first.
+--- After the signal, code outside `step_down` that blocks for 0.2 s raises the error "interrupted". A running
+--- `os.execute` finishes first.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
----@param options { grace: zklua.Grace|nil }|nil  may also precede `fn`. `grace` defaults to the election's
+---@param options zklua.CampaignOptions|nil  may also precede `fn`
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
 function Election:campaign(fn, options) end

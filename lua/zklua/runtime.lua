@@ -99,6 +99,7 @@ function M.new(options)
     private_count = 0,
     drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
+    spare = function() end, -- the executable's zkl_interrupt_spare: see src/main/interrupt.h
     lets_spin = nil, -- see break_spin
     on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do

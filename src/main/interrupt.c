@@ -56,6 +56,15 @@ static long long now_ms(void)
     return (long long)time.tv_sec * 1000 + time.tv_nsec / 1000000;
 }
 
+/* How often zkl_interrupt_spare has spared the coroutine. The registry has that by its address. */
+static lua_Integer spare_depth(lua_State *L)
+{
+    lua_rawgetp(L, LUA_REGISTRYINDEX, L);
+    lua_Integer depth = lua_tointeger(L, -1);
+    lua_pop(L, 1);
+    return depth;
+}
+
 static void hook(lua_State *L, lua_Debug *where)
 {
     if (!atomic_load(&armed)) { /* the signal was dealt with */
@@ -65,6 +74,11 @@ static void hook(lua_State *L, lua_Debug *where)
     long long now = now_ms();
     if (errors_due == 0 && now < atomic_load(&raise_at_ms)) {
         if (lua_gethookcount(L) == 1) lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
+        return;
+    }
+    if (spare_depth(L) > 0) {
+        errors_due = 0;
+        zkl_interrupt_turned();
         return;
     }
     if (errors_due > 0) {
@@ -261,6 +275,17 @@ void zkl_interrupt_begin(long long limit_ms)
 unsigned zkl_interrupt_resumes(void)
 {
     return resumes;
+}
+
+void zkl_interrupt_spare(lua_State *L, bool is_spared)
+{
+    lua_Integer depth = spare_depth(L) + (is_spared ? 1 : -1);
+    if (depth > 0)
+        lua_pushinteger(L, depth);
+    else
+        lua_pushnil(L);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, L);
+    zkl_interrupt_turned();
 }
 
 void zkl_interrupt_turned(void)

@@ -58,6 +58,12 @@ static int host_interrupt(lua_State *L)
     return 0;
 }
 
+static int host_spare(lua_State *L)
+{
+    zkl_interrupt_spare(L, lua_toboolean(L, 1));
+    return 0;
+}
+
 static int host_defer(lua_State *L)
 {
     int fd = zkl_interrupt_defer(luaL_checkinteger(L, 1));
@@ -94,6 +100,7 @@ static void push_host(lua_State *L)
         { "interrupt", host_interrupt }, /* interrupts what computes, as after a signal */
         { "settle", host_settle },       /* for a console: SIGINT was dealt with */
         { "turned", host_turned },       /* the loop turns: nothing is interrupted for a moment */
+        { "spare", host_spare },         /* the running coroutine is not interrupted */
         { "defer", host_defer },         /* these three defer SIGTERM: see interrupt.h */
         { "deferred_for", host_deferred_for },
         { "resume", host_resume },

@@ -1,4 +1,4 @@
--- The step-down example of the election guide, with and without its shield.
+-- The step-down example of the election guide.
 local check = dofile("tools/check_docs.lua")
 local company = require("support.company")
 local program = require("support.program")
@@ -25,7 +25,33 @@ describe("the election guide's step-down code #once", function()
     assert.equal("primary\nreplica\nprimary\nreplica\n", output_of(example))
   end)
 
-  it("silently does not run without zk.shield", function()
-    assert.equal("primary\nprimary\n", output_of(example:gsub("zk%.shield%(set_role, ", "set_role(")))
+  it("logs once for each term that the term's own function can no longer run commands", function()
+    local demotion = 'print("primary") term:sleep(math.huge) zk.run({ "echo", "late" }) zk.run({ "echo", "late" })'
+    local output = output_of(example:gsub("set_role%(\"primary.-huge%)", demotion))
+    assert.matches("^primary\nreplica\nprimary\nreplica\n[^\n]*zk.run did not start echo: LOST: [^\n]*appointed[^\n]*\n"
+      .. "[^\n]*zk.run did not start echo: CANCELLED[^\n]*step_down\n$", output)
   end)
+
+  for where, start in pairs({ ["the main task"] = "lead()", ["another task"] = "zk.spawn(lead) zk.sleep(60)" }) do
+    it(("may block and outlast the limits after SIGTERM in %s #heavy"):format(where), function()
+      local leader = program.start({ program.zklua(), "-e", [[
+        local zk = require "zklua"
+        local function lead()
+          assert(zk.connect()):election("/e"):campaign(function(term) print("leading") term:sleep(60) end, {
+            step_down = function()
+              os.execute("sleep 0.3")
+              for _ = 1, 1e7 do end
+              assert(zk.run({ "sleep", "5" }))
+              print("demoted")
+            end })
+        end ]] .. start }, { env = { ZKLUA_SERVER = us:connect_string() } })
+      finally(function() leader:kill("sigkill") end)
+      leader:says("leading")
+      leader:kill("sigterm")
+      local signalled = us.zk.now()
+      assert(us:client():election("/e"):latch())
+      assert.is_true(us.zk.now() - signalled >= 5)
+      assert.equal("leading\ndemoted\n", leader:finish().stdout)
+    end)
+  end
 end)

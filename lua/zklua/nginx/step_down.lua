@@ -22,18 +22,31 @@ local function refund_attempts(group, runtime)
   end
 end
 
+-- Returns a hold whose function, or whose campaign's `step_down`, has yet to return.
+---@param runtime zklua.Runtime
+---@param tasks zklua.Task[]
+---@return zklua.Held|nil
+local function hold_in_use(runtime, tasks)
+  local lease = runtime:leases()[1]
+  local held = lease and lease.held
+  for _, task in ipairs(tasks) do
+    held = held or task.step_down_of
+  end
+  return held
+end
+
 --- Cancels the program's tasks, and waits until none of them runs under a hold. For when no request is left.
 ---@param runtime zklua.Runtime
 function M.all(runtime)
-  runtime:cancel_tasks(reasons.HOST_EXIT)
+  local tasks = runtime:cancel_tasks(reasons.HOST_EXIT)
   local deadline = runtime:now() + LIMIT
-  while runtime:leases()[1] and runtime:now() < deadline do
+  while hold_in_use(runtime, tasks) and runtime:now() < deadline do
     runtime:sleep(0.02)
   end
-  local lease = runtime:leases()[1]
-  if lease then
+  local held = hold_in_use(runtime, tasks)
+  if held then
     runtime:log("warning", ("the worker is exiting, and the function that holds %s has not returned within %d s")
-      :format(lease.held:_name(), LIMIT))
+      :format(held:_name(), LIMIT))
     runtime:timeout(REFUND, runtime.group, runtime, refund_attempts, runtime)
   end
 end

@@ -28,6 +28,7 @@ local readable = require "zklua.base.readable"
 local running = require "zklua.contender.held.running"
 local seat = require "zklua.contender.seat"
 local tasks = require "zklua.task.task"
+local with_step_down = require "zklua.recipes.election.step_down"
 local wrong = require "zklua.base.wrong"
 
 local unpack = require("zklua.base.compat").unpack
@@ -108,8 +109,9 @@ function Election:campaign(fn, options)
   end
   check.value(fn, "function", "fn")
   local client = self._client
-  options = check.options(options, { grace = "any" })
+  options = check.options(options, { grace = "any", step_down = "function" })
   local grace = graces.of_function(client, options.grace, self._grace)
+  local run = options.step_down and with_step_down or running.run
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
     local has_led = false
@@ -117,11 +119,11 @@ function Election:campaign(fn, options)
       local term, message, code = stand(self, client:never())
       if term then
         self._term, has_led = term, true
-        local results, lost = running.run(term, grace, function()
+        local results, lost = run(term, grace, function()
           return outage.call(term, function()
             return serve(self, term, fn)
           end, "the leader steps down and stays a candidate")
-        end)
+        end, options.step_down)
         local has_returned = results[2]
         local resigned = has_returned and tasks.passed_on(scope.message, unpack(results, 2, 4))
         if resigned then

@@ -185,6 +185,19 @@ local function describe_failure(program, result)
     tail and "; stderr: " .. (#stderr > QUOTED_MAX and "..." or "") .. escape.line(tail) or "")
 end
 
+-- Cleanup code often ignores the result of zk.run, or its error counts as the normal end of the work.
+---@param task zklua.Task
+---@param program string
+---@param message string
+local function warn_of_refusal(task, program, message)
+  local lease = task:leases()[1]
+  if lease and not lease.has_refused then
+    lease.has_refused = true
+    lease.session.connection:log("warning", ("zk.run did not start %s: %s; run cleanup commands in zk.shield, or in "
+      .. "campaign's step_down"):format(escape.line(program), message))
+  end
+end
+
 local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
@@ -197,6 +210,9 @@ local function run(runtime, argv, options, shares_grace)
   end
   local message, code = task:interrupted()
   if code then
+    if shares_grace and code ~= "TIMEOUT" then
+      warn_of_refusal(task, argv[1], message)
+    end
     return nil, message, code
   end
   if not runtime.scheduler.run_process then

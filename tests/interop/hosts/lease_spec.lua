@@ -53,6 +53,16 @@ local MAIN = in_program("zklua", "hold()")
 local CQUEUES = in_program("zklua.cqueues", 'assert(require("cqueues").new():wrap(hold):loop())')
 local REQUEST, TIMER, TASK = in_nginx("hold()"), in_nginx("assert(ngx.timer.at(0, hold))"), in_nginx("zk.spawn(hold)")
 
+local LEADER = in_nginx([[zk.spawn(function()
+  zk.client():election("/lock"):campaign(function()
+    print("holding")
+    print("got ", (select(3, zk.sleep(600))))
+  end, {
+    step_down = function(term)
+      print("fenced write: " .. (zk.sleep(0.3) and select(3, term:set("/finish", "", { timeout = 60 })) or "ok"))
+    end })
+end)]])
+
 local function start(case)
   case.us = company.new()
   case.proxy = proxies.start(case.us.server)
@@ -174,6 +184,10 @@ describe("a function under a lock in nginx #once", function()
       local log = quit(case)
       assert.matches("fenced write: ok", log)
       assert.not_matches("has not returned", log)
+    end },
+    { "is followed by a campaign's step_down in an exiting worker", host = LEADER, check = function(case)
+      assert(case.us.observer:create("/finish"))
+      assert.matches("fenced write: ok", quit(case))
     end },
     { "does not keep an exiting worker alive", host = TASK, check = function(case)
       assert.matches("the function that holds lock /lock has not returned", quit(case))

@@ -44,6 +44,54 @@ for _, mode in ipairs({ "dynamic", "static" }) do
       us:eventually(function() return #nodes() == 0 end)
     end)
 
+    for ending, finish in pairs({
+      ["a return"] = function() end,
+      ["an error"] = function() error("broken") end,
+      ["a release"] = function(term) term:release() end,
+      ["a release in another task"] = function(term) zk.spawn(term.release, term) zk.sleep(0.01) end,
+      ["a resignation"] = function(term, own) own:resign() term:sleep(60) end,
+      ["a loop that ignores its cancellation"] = function(_, own) own:resign() while true do zk.sleep(1) end end,
+    }) do
+      it("runs step_down once, and before the successor, after " .. ending, function()
+        local a, events, heir = election(us:client(), "a"), {}, nil
+        pcall(a.campaign, a, function(term)
+          heir = zk.spawn(function()
+            assert(election(us:client(), "b"):latch())
+            events[#events + 1] = "successor"
+          end)
+          finish(term, a)
+        end, { step_down = function(term)
+          assert(zk.sleep(0.1))
+          assert(term:set("/last-words", "", { create = true }))
+          events[#events + 1] = "step_down"
+        end })
+        assert(heir:wait(25))
+        assert.same({ "step_down", "successor" }, events)
+      end)
+    end
+
+    it("runs step_down after a lost term, and campaigns again", function()
+      local c, count = us:client(), 0
+      assert.same({ true, "done" }, { election(c, "a"):campaign(function(term)
+        if count == 0 then
+          us:expire(c)
+          term:sleep(60)
+        end
+        return "done"
+      end, { step_down = function() count = assert(zk.sleep(0.01)) and count + 1 end }) })
+      assert.equal(2, count)
+    end)
+
+    it("raises the failure of step_down, and releases the term", function()
+      local logged = {}
+      local a = election(us:client({ log = function(_, text) logged[#logged + 1] = text end }), "a")
+      local options = { step_down = function() return nil, "cannot demote" end }
+      assert.error_matches(function() a:campaign(function() end, options) end, "cannot demote")
+      assert.error_matches(function() a:campaign(function() error("broken") end, options) end, "broken")
+      us:eventually(function() return table.concat(logged):find("step_down has failed: cannot demote") end)
+      assert.is_false((a:leader()))
+    end)
+
     it("passes to another when the leader's session ends, and the old term is lost", function()
       local first, second = us:client(), us:client()
       local old = assert(election(first, "a"):latch())

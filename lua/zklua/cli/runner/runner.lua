@@ -3,7 +3,7 @@
 --- held is free at once.
 ---
 --- `host` is what the executable knows: `version`, `wake_fd`, and the functions of src/main/main.c:
---- `signal` (the first one's number, or nil), `interrupt`, `turned` and `wrap_shell_calls`.
+--- `signal` (the first one's number, or nil), `interrupt`, `spare`, `turned` and `wrap_shell_calls`.
 local api_variable = require "zklua.base.api_variable"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
@@ -156,7 +156,7 @@ local function new_run(host, plan, auth)
       return self:explain(failure)
     end,
   })
-  self.runtime.typed = plan.code
+  self.runtime.typed, self.runtime.spare = plan.code, host.spare
   self.runtime.lets_spin = function(task) -- a loop that blocks is interrupted: see src/main/interrupt.h
     return self.is_ending or host.signal() or plan.action == "console" and task.name == "line"
   end
@@ -320,7 +320,8 @@ function Run:end_tasks()
     deadline = math.max(deadline, runtime:now() + (lease:margins() or 0))
   end
   for _, task in ipairs(left) do
-    local ok, failure = pcall(task.wait, task, math.max(0, deadline - runtime:now()))
+    local limit = not task.step_down_of and math.max(0, deadline - runtime:now()) or nil
+    local ok, failure = pcall(task.wait, task, limit)
     if not ok then -- nobody else is told, since we wait for it
       runtime:report(failure, task.trace or describe(failure), task)
     end

@@ -18,6 +18,7 @@ local renewals = require "zklua.session.renewal"
 ---@field session zklua.Session
 ---@field reason string|nil  the message of LOST, once the lease has lapsed or the hold is lost
 ---@field has_lapsed boolean|nil
+---@field has_refused boolean|nil  a refused zk.run has been logged
 ---@field is_over boolean  the work has ended, or the hold was released
 ---@field _grace zklua.Grace
 ---@field _sets_lost boolean
