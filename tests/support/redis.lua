@@ -8,13 +8,14 @@ local redis = { BIN = require("support.unpacked").root("redis") .. "/usr/bin" }
 ---@class tests.Redis
 ---@field address string
 ---@field directory string
+---@field has_aof boolean|nil  it has an append-only file from its next start on
 local Server = {}
 Server.__index = Server
 
 local function run(self)
   self.process = program.start({ "/usr/bin/setpriv", "--pdeathsig", "KILL", redis.BIN .. "/redis-server",
     "--bind", "127.0.0.1", "--port", self.port, "--replicaof", "127.0.0.1", self.port, "--dir", self.directory,
-    "--save", "", "--repl-diskless-sync-delay", "0" })
+    "--save", "", "--repl-diskless-sync-delay", "0", "--appendonly", self.has_aof and "yes" or "no" })
   self.process:says("Ready to accept connections")
 end
 
