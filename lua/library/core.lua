@@ -64,7 +64,8 @@ function core.lock(file) end
 --- A file that is being written. It is discarded after a failure.
 ---@class zklua.core.OutputFile
 ---@field write fun(self, bytes: string): integer|nil, string|nil  returns the bytes written, fewer if a FIFO is full
----@field commit fun(self): true|nil, string|nil  closes it and replaces a regular file; true may have a warning
+--- closes it and replaces a regular file, or with `atomic` the file `name` instead; true may have a warning
+---@field commit fun(self, name: string|nil): true|nil, string|nil
 ---@field discard fun(self)  closes it; a regular file keeps its old content
 
 --- Opens a file for writing, preserving its links, type, mode and owner; see src/lua/output_file.c.

@@ -7,7 +7,8 @@
  * written directly. A new file has mode 0600, or with `is_shared` follows the umask.
  *
  * With `atomic`, only a rename that keeps the owner is accepted. Other hard links then keep the
- * old content. */
+ * old content. `commit(name)` puts the new file, with the target's attributes, under another name
+ * and leaves the target alone. */
 #define _POSIX_C_SOURCE 200809L
 #define _DARWIN_C_SOURCE /* O_NOFOLLOW */
 
@@ -319,7 +320,9 @@ static int output_write(lua_State *L)
 static int output_commit(lua_State *L)
 {
     struct output *self = check_open(L);
-    if (!commit(self)) return failure(L, self);
+    const char *name = luaL_optstring(L, 2, NULL);
+    luaL_argcheck(L, name == NULL || self->is_atomic, 2, "the file is not atomic");
+    if ((name != NULL && !beside("", name, self->target)) || !commit(self)) return failure(L, self);
     discard(self);
     lua_pushboolean(L, true);
     if (self->lost[0] == '\0') return 1;

@@ -22,15 +22,16 @@ end
 ---@param bytes string
 ---@param atomic boolean|nil  as for core.output_file
 ---@param is_shared boolean|nil  likewise
+---@param instead string|nil  with `atomic`: write this file, in the same directory, with the attributes of `name`
 ---@return true|nil, string|nil problem  with true: a warning
-function file.write(name, bytes, atomic, is_shared)
+function file.write(name, bytes, atomic, is_shared, instead)
   local output, problem = core.output_file(name, atomic, is_shared)
   local count
   if output then
     count, problem = output:write(bytes)
   end
   if count == #bytes then
-    return output:commit()
+    return output:commit(instead)
   elseif count then
     output:discard()
     problem = "the reading process is too slow"
