@@ -9,6 +9,8 @@ local uv = require("luv")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
+local unpack = require("zklua.base.compat").unpack
+
 local FILE = "etc/app.conf"
 -- Prints the file, and fails while `broken` exists.
 local RELOAD = { "sh", "-c", 'test ! -e broken && echo "loaded $(cat etc/app.conf)."' }
@@ -309,7 +311,104 @@ print(sorted((n, os.getxattr("etc/app.conf", n)) for n in os.listxattr("etc/app.
     assert.equal(2, reloads())
   end)
 
+  describe("--check", function()
+    -- Counts its runs, and rejects data that starts with "bad", with a diagnosis before its last line.
+    local CHECK = [[echo "$ZKLUA_VERSION" >>checks; if grep ^bad "$ZKLUA_FILE"; then echo 'test failed'; exit 3; fi]]
+
+    local function check(command, ...)
+      start({ "watch", "--output", FILE, "/config", "--check", command, ... })
+    end
+
+    local function rejects(version)
+      watcher:says(("version %d failed the check[^\n]*\n"):format(version), "stderr")
+    end
+
+    local function wait_for_file(name)
+      patience.eventually(zk, function() return uv.fs_stat(shell.folder .. "/" .. name) end)
+    end
+
+    it("rejects each bad version once, and checks only data that differs from the file", function()
+      assert(c:set("/config", "bad\27"))
+      check(CHECK, "-i", "--", unpack(RELOAD))
+      rejects(1)
+      assert.equal("zklua: /config: version 1 failed the check; leaving etc/app.conf unchanged: exit status 3: "
+        .. "bad\\x1B | test failed\n", watcher.stderr)
+      assert(c:create("/config/child") and c:delete("/config/child") and c:set("/config", "bad\27"))
+      rejects(2)
+      assert.same({ "oldapp.conf\n", "" }, { script("cat etc/app.conf; ls -A etc"), watcher.stdout })
+      for _, data in ipairs({ "old", "good" }) do
+        assert(c:set("/config", data))
+        wait_for_reload(data)
+      end
+      assert.same({ "1\n2\n4\n", 2 }, { script("cat checks"), reloads() })
+    end)
+
+    it("creates no file from bad data, and tells a new node's version from the old one's", function()
+      script("rm " .. FILE)
+      assert(c:transaction():delete("/config"):create("/config", "bad"):commit())
+      check(CHECK, "--json")
+      watcher:says('^{"change":"rejected","file":"etc/app.conf","path":"/config","reason":"exit [^"]*","version":0}\n')
+      assert.equal("", script("ls -A etc"))
+      assert(c:transaction():delete("/config"):create("/config", "good"):commit())
+      watcher:says('"written"')
+      assert.equal("good", content())
+    end)
+
+    it("gives only the check a hidden copy, which it may change", function()
+      script("mkdir real; mv etc/app.conf real/x; chmod 640 real/x; ln -s ../real/x etc/app.conf")
+      check([[{ cat; stat -c " %a %n $ZKLUA_PATH" "$ZKLUA_FILE"; } >seen; echo edited >"$ZKLUA_FILE"]],
+        "--", "sh", "-c", 'echo "loaded $(cat etc/app.conf)$ZKLUA_FILE."')
+      wait_for_reload("new")
+      assert.matches("^new 640 /.*/real/%.zklua%-%x+%.app%.conf /config\n$", script("cat seen"))
+      assert.not_matches("zklua", script("ls -A etc real"))
+    end)
+
+    it("continues to retry the reload of the last good version", function()
+      check(CHECK, "--", "sh", "-c", 'test -e go && echo "loaded $(cat) $ZKLUA_VERSION."')
+      watcher:says("the command failed", "stderr")
+      assert(c:set("/config", "bad"))
+      watcher:says("failed the check.*the command failed", "stderr")
+      script("touch go")
+      wait_for_reload("new 0")
+      assert.equal("0\n1\n", script("cat checks"))
+    end)
+
+    it("ends with the newest data if the node changes during a check", function()
+      check("touch began; until test -e go; do sleep 0.02; done", "--", unpack(RELOAD))
+      wait_for_file("began")
+      assert(c:set("/config", "newer"))
+      script("touch go")
+      wait_for_reload("newer")
+    end)
+
+    it("rejects a version at the time limit, also in a batch", function()
+      start({ stdin = "watch --output etc/app.conf --check 'sleep 600' --check-timeout 100ms /config\n" })
+      watcher:says("version 0 failed the check[^\n]*: timed out after 0.1 s", "stderr")
+      assert.equal("oldapp.conf\n", script("cat etc/app.conf; ls -A etc"))
+    end)
+
+    for signal, number in pairs({ sigint = 2, sigterm = 15, sigkill = 9 }) do
+      for name, command in pairs({ with = { "--", "touch", "reloaded" }, without = {} }) do
+        it(("leaves no check and no copy after %s, %s a command"):format(signal, name), function()
+          script("touch etc/.app.conf.pending")
+          check("echo $$ >pid; mv pid began; exec sleep 600", unpack(command))
+          wait_for_file("began")
+          local result = stop(signal)
+          assert.same({ number, "" }, { result.signal, result.stderr })
+          patience.eventually(zk, function()
+            return script("ls -A etc; grep -s sleeping /proc/$(cat began)/status") == ".app.conf.pending\napp.conf\n"
+          end)
+          assert.equal("old", script("cat etc/app.conf reloaded 2>/dev/null"))
+        end)
+      end
+    end
+  end)
+
   for message, line in pairs({
+    ["--check is empty"] = { "watch", "--output", FILE, "--check", " ", "/config" },
+    ["--check requires --output"] = { "watch", "--check", "true", "/config" },
+    ["--check-timeout requires --check"] = { "watch", "--output", FILE, "--check-timeout", "1s", "/config" },
+    ["invalid --check-timeout 0"] = { "watch", "--output", FILE, "--check", "true", "--check-timeout", "0", "/config" },
     ["cannot be used with --recursive"] = { "watch", "-R", "--output", FILE, "/config" },
     ["--initial applies only with a command"] = { "watch", "-i", "--output", FILE, "/config" },
     ["does not support --dry-run"] = { "watch", "--dry-run", "--output", FILE, "/config" },

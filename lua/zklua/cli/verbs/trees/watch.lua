@@ -144,6 +144,9 @@ return {
       only = { "with a command after --", function(args) return args.command end } },
     { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R",
       overridden_by = { "--recursive" }, selects = true },
+    { "--check COMMAND", "replace FILE only if this shell command accepts the new content in $ZKLUA_FILE",
+      requires = "--output" },
+    { "--check-timeout TIME", "kill a check after TIME, and count it as failed (default: 30s)", requires = "--check" },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed
@@ -169,6 +172,20 @@ existing FILE keeps its mode, even if the ACL changes. To choose its readers, cr
 
 Several watchers: if they share FILE, each runs its own COMMAND. Give them -i, or a watcher that
 restarts can miss a change.
+
+watch --output app.json --check 'python3 -m json.tool "$ZKLUA_FILE"' /app/config
+
+With --check, data that differs from FILE's content is first written to a temporary file. /bin/sh
+runs the check with that file as its standard input, its absolute path in ZKLUA_FILE, and with
+ZKLUA_PATH and ZKLUA_VERSION. FILE gets the node's data, even if the check edits the temporary file.
+
+Failed checks: FILE stays, COMMAND does not run for that version, and one error is logged, with the
+last 2000 bytes of the check's output. --json also prints a record with "change":"rejected". To
+repeat the check, set the same data again, or restart zklua.
+
+The temporary file is .zklua-RANDOM.FILE, beside FILE or the target of its link, and has FILE's mode
+and owner. It is removed after the check, or when zklua is killed. It can remain if all of zklua's
+processes are killed at once, as in a power loss.
 
 watch -R -i /services -- sh -c 'echo "$(wc -l) nodes"'
 
@@ -197,6 +214,9 @@ path: {"data":...,"path":...}, with "data_base64" for binary data.]],
   end,
 
   text = function(record, _, sh)
+    if record.change == "rejected" then
+      return nil -- it is logged as an error
+    end
     local head = ("%s %s %s"):format(os.date("%H:%M:%S"), SIGNS[record.change],
       sh.screen:paint("path", record.path))
     if record.change == "children" then

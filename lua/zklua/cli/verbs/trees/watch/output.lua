@@ -3,7 +3,9 @@
 --- A background task follows the node. The main task writes and runs COMMAND, so its retries need no server.
 local acl_copy = require "zklua.client.acl.copy"
 local advice = require "zklua.cli.shell.advice"
+local check_options = require "zklua.cli.verbs.hold.check_options"
 local each_change = require "zklua.cli.verbs.hold.each_change"
+local health_check = require "zklua.cli.verbs.hold.health_check"
 local hold = require "zklua.cli.verbs.hold.run"
 local home = require "zklua.cli.shell.home"
 local retry = require "zklua.contender.retry"
@@ -12,6 +14,7 @@ local uv = require "luv"
 
 local RETRY_FIRST, RETRY_MAX = 1, 60 -- seconds until a failed write or COMMAND is retried; the delay doubles
 local READ_RETRY = 1 -- seconds between attempts at the first read
+local CHECK_TIMEOUT = 30 -- seconds
 local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
 
 ---@class zklua.watch.Output
@@ -19,6 +22,8 @@ local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
 ---@field client zklua.Client
 ---@field path string
 ---@field target zklua.watch.Target
+---@field check { command: string, timeout: number }|nil
+---@field rejected string|nil  identifies the write whose data has last failed the check
 ---@field changed zklua.Event  set when the node changes, and with `ended`
 ---@field live zklua.Live|nil  nil until the first read has succeeded
 ---@field ended { message: string|nil, code: string|nil }|nil  why the node can no longer be followed
@@ -60,7 +65,34 @@ function Output:follow()
   end)
 end
 
---- Replaces the file if the node is readable and its data differs.
+--- Runs the check on a copy of `data`, unless it has rejected this version before. Logs a rejection.
+---@param data string
+---@param stat zklua.Stat
+---@param is_shared boolean
+---@return boolean|nil passed, string|nil failure  a failure to write the copy, which is no rejection
+function Output:passes_check(data, stat, is_shared)
+  local check, name = self.check, self.target.name
+  local id = ("%s %s"):format(stat.mzxid, stat.mtime) -- a new node repeats versions, and a new ensemble zxids
+  if not check or id == self.rejected then
+    return not check
+  end
+  local copy, failure = self.target:write_copy(data, is_shared)
+  if not copy then
+    return nil, failure
+  end
+  local passed, reason = health_check.run(self.client.runtime, check.command, check.timeout,
+    { name = copy, env = { ZKLUA_FILE = copy, ZKLUA_PATH = self.path, ZKLUA_VERSION = stat.version } })
+  uv.fs_unlink(copy)
+  if passed == false then
+    self.rejected = id
+    self.sh:emit({ path = self.path, change = "rejected", file = name, version = stat.version, reason = reason })
+    self.sh:note(("%s: version %d failed the check; leaving %s unchanged: %s"):format(self.path, stat.version, name,
+      reason), true)
+  end
+  return passed
+end
+
+--- Replaces the file if the node is readable, and its data differs and passes the check.
 ---@return string|nil failure
 function Output:write()
   local live, target = self.live, self.target
@@ -87,7 +119,10 @@ function Output:write()
       end
       is_shared = assert(node.world):find("r") ~= nil
     end
-    local done, failure = target:replace(data, is_shared)
+    local done, failure = self:passes_check(data, stat, is_shared)
+    if done then
+      done, failure = target:replace(data, is_shared)
+    end
     if not done then
       return failure
     end
@@ -97,7 +132,7 @@ function Output:write()
   elseif self.has_new_data then
     target:notice_replacement()
   end
-  self.version, self.has_new_data = version, false
+  self.version, self.has_new_data = version, live:get() ~= data -- it may have changed during the check
   if self.needs_initial_run then
     target.is_pending, self.needs_initial_run = true, false
   end
@@ -118,7 +153,10 @@ function Output:update(run_command)
       return nil, self.ended.message, self.ended.code
     end
     local failures = { (self:write()) }
-    if target.is_pending then
+    message, code = assert(self.client.runtime:current()):interrupted()
+    if code then
+      return nil, message, code
+    elseif target.is_pending then
       local exit, failure = run_command(target:begin_run(), self.version)
       -- A COMMAND that never started is mistyped. One that has started before may be in the middle of a deployment.
       if exit and not (failure and has_started) then
@@ -142,12 +180,13 @@ end
 ---@param client zklua.Client
 ---@param command table|nil  see hold.apart
 ---@param target zklua.watch.Target
+---@param check { command: string, timeout: number }|nil
 ---@return true|nil, string|nil message, string|nil code
-local function keep_file(sh, args, client, command, target)
+local function keep_file(sh, args, client, command, target, check)
   local runtime = client.runtime
   local self = setmetatable({
     sh = sh, client = client, path = sh:path(args.path), target = target, changed = runtime:event(),
-    needs_initial_run = args.initial,
+    needs_initial_run = args.initial, check = check,
   }, Output)
   local follower = runtime:spawn(function()
     local _, message, code = self:follow()
@@ -166,13 +205,13 @@ end
 
 local with_command = hold.apart(keep_file, hold.background_client)
 
-local function without_command(sh, args, target)
+local function without_command(sh, args, target, check)
   local is_shared = sh:has_more_lines() -- the console has a session already
   local client, message, code = (is_shared and sh.client or hold.background_client)(sh)
   if not client then
     return nil, message, code
   end
-  message, code = select(2, keep_file(sh, args, client, nil, target))
+  message, code = select(2, keep_file(sh, args, client, nil, target, check))
   if not is_shared then
     client:close()
   end
@@ -186,13 +225,19 @@ function M.run(sh, args)
   if args.output == "" or args.output == "-" then
     return nil, "watch: --output requires the name of a regular file", "USAGE"
   end
+  local timeout, invalid = check_options.seconds(args, "check_timeout", CHECK_TIMEOUT)
+  invalid = invalid or check_options.problem_of_command(args.check)
+  if invalid then
+    return nil, "watch: " .. invalid, "USAGE"
+  end
+  local check = args.check and { command = args.check, timeout = timeout }
   local target, problem = targets.open(home(args.output), args.command ~= nil)
   if not target then
     return nil, problem, "USAGE"
   elseif not args.command then
-    return without_command(sh, args, target)
+    return without_command(sh, args, target, check)
   end
-  return with_command(sh, args, target)
+  return with_command(sh, args, target, check)
 end
 
 return M

@@ -26,8 +26,8 @@ local function cannot_write(name, reason)
   return nil, ("cannot write %s: %s"):format(name, reason)
 end
 
--- The marker is beside the target of a symbolic link, because only that directory has to be writable.
-local function marker_of(name)
+-- Our own files are beside the target of a symbolic link, because only that directory has to be writable.
+local function follow_links(name)
   for _ = 1, LINKS_MAX do
     local link = uv.fs_readlink(name)
     if not link then
@@ -35,7 +35,7 @@ local function marker_of(name)
     end
     name = link:find("^/") and link or name:match("^(.-)[^/]*$") .. link
   end
-  return (name:gsub("[^/]+$", ".%0.pending"))
+  return name
 end
 
 local function identity_of(name)
@@ -53,7 +53,7 @@ function M.open(name, has_command)
     return cannot_write(name, reason)
   end
   output:discard()
-  local marker = has_command and marker_of(name) or nil
+  local marker = has_command and follow_links(name):gsub("[^/]+$", ".%0.pending") or nil
   local is_pending = marker ~= nil and uv.fs_lstat(marker) ~= nil and uv.fs_stat(name) ~= nil
   local self = setmetatable({ name = name, marker = marker, is_pending = is_pending, seen = identity_of(name) }, Target)
   return self
@@ -74,6 +74,25 @@ local function create_marker(self)
     uv.fs_close(descriptor)
   end
   return code ~= "EEXIST" and reason or nil
+end
+
+--- Writes `data` to a hidden file in the same directory, with the attributes that `replace` would give it.
+--- The caller removes that file.
+---@param data string
+---@param is_shared boolean|nil  as for `replace`
+---@return string|nil name  an absolute path that ends with the target's name
+---@return string|nil message
+function Target:write_copy(data, is_shared)
+  local directory, reason = uv.fs_realpath(follow_links(self.name):match("^(.-)[^/]*$") .. ".")
+  if not directory then
+    return cannot_write(self.name, reason)
+  end
+  local name = ("%s/.zklua-%s.%s"):format(directory, core.random_hex(4), self.name:match("[^/]*$"))
+  local done, problem = file.write(self.name, data, true, is_shared, name)
+  if not done then
+    return cannot_write(self.name, problem)
+  end
+  return name
 end
 
 --- Replaces the content. A failure changes nothing.
