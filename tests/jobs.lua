@@ -56,7 +56,7 @@ local NOT_QUICK = {
   { "lua/session", "local memory request_max server_list" },
   { "lua/task", "bound_child child" },
   { "lua/users", "mailer" },
-  { "scripts", "locks queue_forward rolling_restart scripts search sharing tasks textbook watching" },
+  { "scripts", "canary locks queue_forward rolling_restart scripts search sharing tasks textbook watching" },
   { "sim", "election endless epochs examples init patterns quorums read_only" },
 }
 

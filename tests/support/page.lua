@@ -4,6 +4,7 @@
 ---   sh               runs to its end, with status 0
 ---   sh clone         the same at the root of this repository
 ---   sh terminal 1    is started there, and goes on; `fg` continues what was stopped
+---   sh clone terminal 1       the same at the root of this repository
 ---   sh zk1, sh WORD  on a machine of an ensemble: interop/how_to_spec.lua has those
 ---   lua NAME.lua     is saved under that name
 ---   crontab          each of its commands is run once
@@ -110,7 +111,7 @@ function Page:press_keys(text)
   end
 end
 
-function Page:type(name, command)
+function Page:type(name, command, cwd)
   if command == "fg\n" then
     self.terminals[name]:kill("sigcont")
     return
@@ -118,7 +119,7 @@ function Page:type(name, command)
     self.terminals[name]:finish()
   end
   self.terminals[name] = program.start({ "bash", "-c", "exec 2>&1; exec " .. command },
-    { cwd = self.options.cwd, env = self.options.env, stdin = command:find("--ensemble", 1, true) and true })
+    { cwd = cwd or self.options.cwd, env = self.options.env, stdin = command:find("--ensemble", 1, true) and true })
 end
 
 local BLOCKS = {}
@@ -128,7 +129,7 @@ function BLOCKS.sh(self, name, code, _, fence)
     self.command = fence == "sh clone" and "cd " .. CLONE .. "\n" .. code or code
     self.output = self:run(self.command)
   else
-    self:type(name, code)
+    self:type(name, code, fence:find("^sh clone") and CLONE)
     if code:find("zklua server", 1, true) then
       self.terminals[name]:says(self.first and "is the leader" or "serving")
     end
