@@ -1,3 +1,4 @@
+local actions = require "zklua.cli.verbs.hold.actions"
 local container = require "zklua.cli.verbs.hold.container"
 local dead_letters = require "zklua.cli.verbs.hold.queue.dead_letters"
 local dialect = require "zklua.cli.verbs.hold.dialect"
@@ -170,18 +171,8 @@ local function failed(sh, client, path, args)
   return dead_letters(sh, open(client, path, args), args)
 end
 
----@param sh zklua.Shell
----@param what string
----@return true|nil, string|nil message, string|nil code
-local function confirm(sh, what)
-  if sh.production or sh.must_confirm then
-    return sh:confirm(what)
-  end
-  return true
-end
-
 local function discard(sh, client, path, args)
-  local ok, message, code = confirm(sh, ("discard %s of queue %s")
+  local ok, message, code = actions.confirm(sh, ("discard %s of queue %s")
     :format(args.names and table.concat(args.names, ", ") or "all dead letters", path))
   if not ok then
     return nil, message, code
@@ -197,7 +188,7 @@ end }
 
 -- As `delete` does, it continues after an item that is missing or running.
 local function remove(sh, client, path, args)
-  local ok, message, code = confirm(sh, ("remove %s from queue %s")
+  local ok, message, code = actions.confirm(sh, ("remove %s from queue %s")
     :format(args.id and "the item with the id " .. args.id or table.concat(args.data, ", "), path))
   local queue = open(client, path, args)
   for _, item in ipairs(ok and (args.id and { { id = args.id } } or args.data) or {}) do
@@ -218,16 +209,7 @@ end
 local ACTIONS = { put = put, take = take, remove = remove, failed = failed, retry = failed, discard = discard }
 local ACTION_NAMES = "put, take, remove, failed, retry or discard"
 
--- Returns the scope of an argument or option that applies to these actions.
----@param text string
----@param actions table<string, boolean>
----@return zklua.shell.Scope
-local function scope(text, actions)
-  return { text, function(args)
-    return actions[args.action] or not ACTIONS[args.action] -- `run` reports an unknown action
-  end }
-end
-
+local scope = actions.scopes(ACTIONS)
 local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take`", { take = true })
 local RUN = "to run a program, put -- before it: queue take PATH -- COMMAND"
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
@@ -380,19 +362,11 @@ uses them, so that the server deletes these nodes.]],
     if not action then
       return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"
     end
-    local wait, problem = nil, read_options(args)
+    local problem = read_options(args)
     if problem then
       return nil, "queue: " .. problem, "USAGE"
-    elseif args.nonblock then
-      wait = 0
-    elseif args.wait then
-      wait, problem = duration.read(args.wait)
-      if not wait then
-        return nil, "queue: " .. problem, "USAGE"
-      end
-    end
-    if args.command and args.action == "take" then
-      return work(sh, args, wait)
+    elseif args.command and args.action == "take" then
+      return work(sh, args, args.wait_seconds)
     elseif args.is_verbatim and not args.data[1] then -- an empty list, as from xargs without input
       return true
     end
@@ -400,7 +374,7 @@ uses them, so that the server deletes these nodes.]],
     if not client then
       return nil, message, code
     end
-    return action(sh, client, sh:path(args.path), args, wait)
+    return action(sh, client, sh:path(args.path), args, args.wait_seconds)
   end)),
 
   text = function(record, args, sh)

@@ -1,25 +1,6 @@
 --- Validates the values of the options of `queue`, before anything connects or changes.
-local duration = require "zklua.cli.display.duration"
+local actions = require "zklua.cli.verbs.hold.actions"
 local ids = require "zklua.recipes.queue.ids"
-
-local WORKER_TIMES = { "backoff", "max_backoff", "drain", "timeout" }
-
----@param args table
----@return string|nil problem
-local function read_times(args)
-  for _, key in ipairs(WORKER_TIMES) do
-    local flag, text = "--" .. key:gsub("_", "-"), args[key]
-    if text then
-      local seconds, problem = duration.read(text)
-      if not seconds then
-        return flag .. ": " .. problem
-      elseif seconds == 0 and (key == "backoff" or key == "timeout") then
-        return flag .. " must be greater than 0"
-      end
-      args[key] = seconds
-    end
-  end
-end
 
 ---@param args table
 ---@return string|nil problem
@@ -73,5 +54,5 @@ end
 ---@param args table
 ---@return string|nil problem
 return function(args)
-  return read_times(args) or check_backoff(args) or check_id(args) or read_names(args)
+  return actions.read_times(args) or check_backoff(args) or check_id(args) or read_names(args)
 end
