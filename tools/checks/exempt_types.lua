@@ -14,6 +14,17 @@
 ---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)
 ---@field each fun(self: zklua.Shell, words: string[], visit: function): true|nil, string|nil, string|nil
+---@field has_more_lines fun(self: zklua.Shell): boolean
+---@field lines fun(self: zklua.Shell, name: string): table|nil, string|nil, string|nil
+
+--- recipes/tasks.lua
+---@class zklua.Tasks
+---@field _client zklua.Client
+---@field _on_start_failure fun(code: string)|nil
+
+--- recipes/tasks/errand.lua
+---@class zklua.TaskInHand
+---@field _places { task: string }
 
 ---@class zklua.trees.Denied
 ---@field message fun(self: zklua.trees.Denied): string|nil

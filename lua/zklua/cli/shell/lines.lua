@@ -129,6 +129,13 @@ function Lines:next(piece)
   end
 end
 
+--- The size of the next line, if `next` can return it without reading.
+---@return integer|nil
+function Lines:next_size()
+  local to = self.text:find("\n", self.at, true)
+  return to and to - self.at
+end
+
 --- The end of a regular file, at most so many bytes; nil for others.
 function Lines:tail(count)
   return self.size and uv.fs_read(self.file, count, math.max(0, self.size - count))

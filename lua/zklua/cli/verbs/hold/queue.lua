@@ -7,6 +7,7 @@ local duration = require "zklua.cli.display.duration"
 local faults = require "zklua.recipes.queue.worker.faulty_items"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
+local put_lines = require "zklua.cli.verbs.hold.queue.put_lines"
 local read_options = require "zklua.cli.verbs.hold.queue.options"
 local shell_word = require "zklua.cli.display.shell_word"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -29,7 +30,7 @@ end
 
 local function put(sh, client, path, args)
   local list = {}
-  for i, word in ipairs(args.data[1] and args.data or { "-" }) do
+  for i, word in ipairs((args.data[1] or args.lines) and args.data or { "-" }) do
     local data, problem, what = word, nil, nil
     if not args.is_verbatim then
       data, problem, what = input.data(sh, word, path)
@@ -59,14 +60,17 @@ local function put(sh, client, path, args)
   if args.id then
     return put_with_id(sh, queue, list[1], options)
   end
-  local made, message, code = queue:put_all(list, options)
-  if not made then
-    return nil, message, code
+  local function add(items)
+    local made, message, code = queue:put_all(items, options)
+    for _, one in ipairs(made or {}) do
+      sh:emit({ path = one })
+    end
+    return made and true, message, code
   end
-  for _, one in ipairs(made) do
-    sh:emit({ path = one })
+  if args.lines then
+    return put_lines(sh, path, add)
   end
-  return true
+  return add(list)
 end
 
 ---@param path string
@@ -270,7 +274,9 @@ return {
     { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h",
       only = PUT, selects = deletes },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
-      only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true, repeatable = true },
+      only = scope("to `queue put` and `remove`", { put = true, remove = true }), selects = true, repeatable = true,
+      overridden_by = { "--lines" } },
+    { "--lines", "put: add an item for each line of standard input, as the lines arrive", only = PUT, selects = true },
     dialect.option("queue"),
   }),
   details = [[
@@ -333,6 +339,9 @@ Empty input: with no words after --, and without --all, `put`, `remove`, `retry`
 nothing and exit with status 0. So with `xargs`, put -- before the names: `queue retry PATH` alone
 retries all dead letters. Standard input or an @FILE that is empty or only a line end is an error;
 '' adds an empty item.
+
+Lines: `put --lines` removes each LF or CRLF and a leading UTF-8 byte-order mark, and skips empty
+lines. Without any lines, it exits with status 0. An error ends it, and says how many were added.
 
 ACLs: a new item gets the default ACL: ZKLUA_ACL, or `acl` in rc.lua. Without one it is open to all
 clients, so `put` refuses a restricted queue. A dead letter or a requeued item is as restricted as

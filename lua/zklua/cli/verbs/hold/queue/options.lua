@@ -37,7 +37,9 @@ local function read_names(args)
     args.is_verbatim = nil -- an empty list does not cancel --all
   end
   local has_list = args.data[1] or args.is_verbatim
-  if args.action == "remove" and (not args.id) == (not has_list) then
+  if args.lines and has_list then
+    return "--lines reads standard input, and cannot be used with DATA or --; for a file, use < FILE"
+  elseif args.action == "remove" and (not args.id) == (not has_list) then
     return args.id and "name the items or use --id, not both" or "name the items to remove, or use --id"
   elseif args.action ~= "retry" and args.action ~= "discard" then
     return nil
