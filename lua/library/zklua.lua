@@ -7023,6 +7023,8 @@ function Tasks:result(name, options) end
 --- | Variable | Value |
 --- |---|---|
 --- | `ZKLUA_TASK` | the task's name |
+--- | `ZKLUA_PATH` | the path of the task's node |
+--- | `ZKLUA_ATTEMPT` | the number of this attempt, from 1 |
 --- | `ZKLUA_TOKEN_DECIMAL` | the *fencing token* |
 --- | `ZKLUA_TOKEN` | the same token in hexadecimal |
 ---

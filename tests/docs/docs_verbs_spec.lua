@@ -32,7 +32,8 @@ c:ensure("/")
 for _, path in ipairs({ "/app/config", "/app/old", "/app/tmp-1", "/app/limit", "/app/name", "/app/icon",
     "/services/db01", "/queue", "/conf" }) do
   c:set(path, '{"new":"db01"}', { create = true })
-end]]
+end
+c:tasks("/jobs"):submit("shout", "hello")]]
 local FILES = [[
 printf '{"new":1}' >config.json; printf 'digest:ann:secret' >.zk-auth; printf 'ann:secret' >.zk-password
 chmod 600 .zk-auth .zk-password

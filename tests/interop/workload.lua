@@ -258,6 +258,11 @@ workload.COMMANDS = {
     assert(assert(place.c:queue(place.path .. "/queue"):take()):fail("on purpose"))
     place.run("queue", "retry", place.path .. "/queue")
   end,
+  task = function(place)
+    local tasks = place.c:tasks(place.path .. "/pool")
+    place.run("task", "submit", place.path .. "/pool", "kind", "data")
+    place.run("task", "remove", place.path .. "/pool", assert(tasks:list())[1].name)
+  end,
   locks = broken("locks", function(c, path) return c:lock(path):acquire() end),
   elections = broken("elections", function(c, path) return c:election(path):latch() end),
   expire = function(place) -- Apache does not support it

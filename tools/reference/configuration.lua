@@ -437,8 +437,8 @@ local function rc_table(keys)
   local rows = {
     { "server", '`"local:"`', "Servers to connect to, or a name from `servers` in the same file." },
     { "servers", "none", 'Named servers: `{ test = "zk1:2181", prod = { "zk2:2181", production = true, colour = "#c00" '
-      .. "} }`. `production` makes `delete`, `deleteall`, `queue remove` and `queue discard` ask first; `colour` is "
-      .. "used in the web UI." },
+      .. "} }`. `production` makes `delete`, `deleteall`, `queue remove`, `queue discard` and `task remove` ask "
+      .. "first; `colour` is used in the web UI." },
     { "aliases", "none", 'Command aliases: `{ ll = "ls -s" }`.' },
     { "verbs", "none", "Custom commands by name, each a `function(sh, ...)` that returns the text to print." },
     { "tls", "`false`", "`true`, or the `tls` options of `zk.connect`, for all network servers." },

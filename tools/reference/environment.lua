@@ -138,11 +138,12 @@ M.SET = {
   { "ZKLUA_TOKEN_DECIMAL", "the fencing token in decimal, for a command that runs under a lock" },
   { "ZKLUA_TOKEN", "the same token in hexadecimal, with the prefix `0x`" },
   { "ZKLUA_HOLDER", "the lock holder's id, as other clients see it" },
-  { "ZKLUA_PATH", "the path of the node, for a command run by `watch` or for a queue item" },
-  { "ZKLUA_ATTEMPT", "the attempt number, from 1, for a command run by `queue take` with `--tries` or `--backoff`" },
+  { "ZKLUA_PATH", "the path of the node, for a command run by `watch`, or for a queue item or a task" },
+  { "ZKLUA_ATTEMPT", "the attempt number, from 1, for a task's command, and in `queue take` with `--tries` or "
+    .. "`--backoff`" },
   { "ZKLUA_VERSION", "the version of the node's data, for a command run by `watch`; empty if the node does not exist" },
   { "ZKLUA_FILE", "the temporary file with the new content, for the check of `watch --output`" },
-  { "ZKLUA_TASK", "the name of the task, for a command run by a worker of the tasks recipe" },
+  { "ZKLUA_TASK", "the name of the task, for a command run by `task work` or `tasks:work`" },
   { "ZKLUA_NGINX_*",
     "internal markers in nginx workers, to detect `lua_code_cache off` and a `cache_file` used twice" },
 }

@@ -40,7 +40,7 @@ If an option is repeated, its last value is used, unless the values accumulate, 
 ]],
   [[
 The commands that take `-- COMMAND` reject `--dry-run` as a usage error, even if COMMAND is omitted: `watch`, `lock`,
-`semaphore`, `elect`, `once`, `member`, `register` and `queue`.
+`semaphore`, `elect`, `once`, `member`, `register` and `queue`. Of the actions of `task`, only `work` does.
 ]],
   [[
 Commands that only read, except `dump`, run as usual with `--dry-run`. `cd`, `addauth`, `addWatch`, `removewatches`,
@@ -58,7 +58,8 @@ changes neither. `"/$name"` and `"HOST:PORT/$name"` are not protected: `/` and `
 ]],
   [[
 These commands are `set`, `edit`, `setAcl`, `setquota`, `delquota`, `delete`, `deleteall`, `restore`, `mirror`,
-`cp --overwrite`, `load --overwrite`, `queue remove`, `queue retry`, `queue discard`, `--break` and `--appoint`.
+`cp --overwrite`, `load --overwrite`, `queue remove`, `queue retry`, `queue discard`, `task retry`, `task remove`,
+`--break` and `--appoint`.
 `mirror` and `cp --overwrite` also check the source's path, since a wrong source would replace the destination's nodes.
 In a piped script they also reject a relative path after a `cd` with such a slash, or without a path. Other commands
 ignore extra slashes.

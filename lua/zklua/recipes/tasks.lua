@@ -217,7 +217,7 @@ local function checked_work(options)
   options = check.options(options, WORK)
   for kind, handler in pairs(options.handlers or wrong("handlers must be a table of functions")) do
     check.only_items(handler, "handlers." .. tostring(kind), "a command takes no options; call zk.run in a function")
-    if type(kind) ~= "string" or kind:find("[%s,/]") then
+    if not ledger.is_kind(kind) then
       wrong(("handlers: invalid task kind %q"):format(tostring(kind)))
     elseif type(handler) ~= "function" and not (type(handler) == "table" and type(handler[1]) == "string") then
       wrong(('handlers.%s must be a function, or a command such as { "tar", "-c" }'):format(kind))
@@ -283,7 +283,7 @@ function Tasks:work(options)
   local client, handlers, balance, share = self._client, options.handlers, balance_of(options), nil
   local worker = { id = options.id or client.id:gsub("/", "-"), tries = options.tries or TRIES,
     pause = options.pause or PAUSE, drain = options.drain, timeout = options.timeout, balance = balance,
-    pinned = {}, retention = retention.new(client, self, options.results),
+    on_start_failure = self._on_start_failure, pinned = {}, retention = retention.new(client, self, options.results),
     draining = flags.new(client.runtime), abandoned = flags.new(client.runtime) }
   paths.named(self.Workers, worker.id)
   local function data()

@@ -39,6 +39,8 @@ static const char *const verbs[] = {
     "lock", "semaphore", "elect", "once", "member", "register", "watch", "queue",
 };
 
+static const char *const server_options[] = { "-s", "--server", "-server" };
+
 /* The second and third are how web pages print the first. */
 static const char *const separators[] = { "--", "\342\200\223", "\342\200\224" };
 
@@ -68,6 +70,10 @@ bool zkl_front_is_needed(int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         /* It runs a verb again and again: each time is a process of its own. */
         if (!named && strcmp(argv[i], "every") == 0) return false;
+        /* It supervises its commands as zk.run does, and its KIND may be one of `verbs`. */
+        if (!named && strcmp(argv[i], "task") == 0 && !is_one_of(argv[i - 1], server_options, 3)) {
+            return false;
+        }
         if (named && is_one_of(argv[i], separators, 3)) return true;
         named = named || is_one_of(argv[i], verbs, sizeof verbs / sizeof verbs[0]);
     }

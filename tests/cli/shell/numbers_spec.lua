@@ -5,7 +5,8 @@ local program = require "support.program"
 local verbs = require "zklua.cli.verbs"
 
 local HUGE, BELOW = "9223372036854775808", "-9223372036854775809"
-local HOLDS = { lock = true, semaphore = true, elect = true, once = true, register = true, queue = true }
+local HOLDS = { lock = true, semaphore = true, elect = true, once = true, register = true, queue = true,
+  task = true }
 
 -- By option: a line with @ for the value, the values that it accepts, and those that are usage errors.
 local CASES = {
@@ -42,6 +43,8 @@ local CASES = {
   ["queue --tries"] = { "queue take -n -t @ /a -- true", {}, { "0", HUGE } },
   ["queue --priority"] = { "queue put -p @ /a x", { "0", "999" }, { "-1", "1000", BELOW } },
   ["queue, for Curator"] = { "queue put --dialect curator -p @ /a x", { "-2147483648" }, { "-2147483649" } },
+  ["task --jobs"] = { "task work -j @ /a kind -- true", {}, { "0", HUGE } },
+  ["task --tries"] = { "task work -t @ /a kind -- true", {}, { "0", HUGE } },
   ["reconfig --version"] = { "reconfig -v @ -r 1", {}, { "-2", "20000000000001", "10000000000000001" } },
   ["show --at"] = { "show --at @ /", {}, { "100years", "1960-01-01" } },
 }

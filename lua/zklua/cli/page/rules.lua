@@ -31,7 +31,7 @@ for name in pairs(READING_FORMS) do
 end
 
 M.TERMINAL = set_of [[
-  lock semaphore elect member register
+  lock semaphore elect member register task
   dump load edit doctor preflight
   addauth addWatch removewatches reconfig
   connect close redo printwatches quit page

@@ -58,7 +58,7 @@ local MEANT = {
   exists = { "stat" }, list = { "ls" }, children = { "ls" }, read = { "get" },
   mkdir = { "ensure" }, touch = { "create" }, add = { "create" }, write = { "set" }, update = { "set" },
   remove = { "delete", "deleteall" }, mv = { "cp" }, rename = { "cp" }, acquire = { "lock" },
-  put = { "set", "queue" }, push = { "queue" }, pop = { "queue" }, take = { "queue" },
+  put = { "set", "queue" }, push = { "queue" }, pop = { "queue" }, take = { "queue" }, submit = { "task" },
   ui = { "page" }, web = { "page" }, webui = { "page" }, dashboard = { "page" },
   backup = { "dump",
     hint = "to back up a whole server, copy its data directory and run `zklua server --salvage COPY BACKUP`" },

@@ -28,6 +28,7 @@ local REFUSED = 1 -- seconds until a task that cannot start is released; a polic
 ---@field abandoned zklua.Flag  the drain is over, and the worker no longer waits for the server
 ---@field balance zklua.Balance
 ---@field pinned table<string, true>  the tasks that may not move now
+---@field on_start_failure fun(code: string)|nil  for `zklua task work`: its command cannot start, which is no attempt
 ---@field slots zklua.TaskSlots
 ---@field marks zklua.TaskMarks
 
@@ -102,7 +103,7 @@ local function conclude(self, state, tries, reason, ...)
     return nil, message, code
   elseif ok and state == "failed" then
     self._client.connection:log("error", ("task %s is a dead letter after attempt %d: %s; to run it again, call "
-      .. "tasks:retry"):format(self.name, tries, reason))
+      .. "tasks:retry or run `zklua task retry`"):format(self.name, tries, reason))
   end
   return not ok -- where it has gone already, there may be something left of it
 end

@@ -3,6 +3,7 @@ local attempt = require "zklua.recipes.attempt"
 local command = require "zklua.recipes.tasks.command"
 local is_shortage = require "zklua.task.shortage"
 local outage = require "zklua.contender.held.outage_errors"
+local reasons = require "zklua.base.reasons"
 local returned = require "zklua.base.callback_results"
 
 local unpack = require("zklua.base.compat").unpack
@@ -45,7 +46,8 @@ return function(client, worker, job, handler, slot, refund)
     if type(handler) == "table" then
       return command(runtime, handler, job.held, { stdin = job.data, check = false,
         env = { ZKLUA_TASK = job.name, ZKLUA_TOKEN = job.held.token_text,
-          ZKLUA_TOKEN_DECIMAL = ("%d"):format(job.held.token) } })
+          ZKLUA_TOKEN_DECIMAL = ("%d"):format(job.held.token), ZKLUA_PATH = job._places.task,
+          ZKLUA_ATTEMPT = ("%d"):format(job.tries) } })
     end
     return handler(job)
   end, worker.timeout, nil, refund)
@@ -68,6 +70,9 @@ return function(client, worker, job, handler, slot, refund)
       connection:log("warning", ("task %s has to wait, and this worker takes fewer tasks: %s; set the option tasks, or "
         .. "raise the limits of the process"):format(job.name, why))
     end
+    return nil, why, true
+  elseif worker.on_start_failure and why:find(": " .. reasons.NOT_STARTED, 1, true) then
+    worker.on_start_failure(results[4])
     return nil, why, true
   elseif not task:interrupted() then
     local told = ("task %s has failed: %s"):format(job.name, why)

@@ -14,6 +14,13 @@ function ledger.kind_of(name)
   return ((core.split_sequence(name) or name):gsub("%-$", ""))
 end
 
+--- Whether a worker can list this kind in its node.
+---@param kind any
+---@return boolean
+function ledger.is_kind(kind)
+  return type(kind) == "string" and not kind:find("[%s,/]")
+end
+
 -- Sets of the names in the folders, by folder; each {} where there is none.
 function ledger.names_in(client, places, folders, call)
   local wanted, sets = {}, {}
