@@ -173,7 +173,7 @@ describe("zklua once #once", function()
     local job = records("z once --list --json $P/d")[1]
     assert.same({ path = path .. "/d", running = false, failed = true, exhausted = true, failed_attempts = 1, tries = 1,
       every = 3600, last = { id = job.last.id, start = job.last.start, seconds = job.last.seconds, state = "failed",
-        reason = "exit status 1" } }, job)
+        reason = "exit status 1" }, runs = 1 }, job)
   end)
 
   for name, copy in pairs({ cp = "z cp $P/a $P/b", load = "z dump $P/a - | z load - $P/b" }) do

@@ -20,6 +20,8 @@ M.KINDS = { once = true }
 ---@field exhausted boolean  no attempt is left in this period, by this host's clock; false if `tries` is unknown
 ---@field failed_attempts integer  since the last success, and in this period if that is known; 0 if it is done
 ---@field last_success number|nil  the start of the last successful run, in seconds since 1970
+---@field last_success_seconds number|nil  how long that run took
+---@field runs integer|nil  the number of recorded runs; nil if one may not be read
 ---@field tries integer|nil  nil: unknown, because no run has stored its settings
 ---@field every number|nil  the period in seconds; nil: unknown, or the job runs only once
 ---@field warning string|nil  a run's start is unknown, or in the future by this host's clock
@@ -59,6 +61,8 @@ function M.summary(client, path)
     exhausted = not is_running and period.is_exhausted and not is_over,
     failed_attempts = (period.is_done or is_over) and 0 or #period.failures,
     last_success = period.success and period.success.start,
+    last_success_seconds = period.success and period.success.seconds,
+    runs = not history.unreadable[1] and #runs or nil,
     tries = settings and settings.tries or nil,
     every = settings and settings.every < math.huge and settings.every or nil,
     warning = select(2, records.credible(history, limits.every, os.time())),

@@ -1,14 +1,15 @@
 --- Adds the idle workers and the counts of ready, running, delayed and dead items to the queues that `c:inspect` finds.
 --- Also finds those that it cannot: a queue with only dead letters or workers, a custom prefix, or too many items.
 ---
---- It lists names and reads no item. Due times are compared with this host's clock, because reading the server's
---- clock is a write.
+--- It lists names, and reads only the stat of the oldest ready item. Due times are compared with this host's clock,
+--- because reading the server's clock is a write.
 local aside = require "zklua.recipes.queue.aside"
 local claim_names = require "zklua.cli.held.claims"
 local contents = require "zklua.recipes.queue.contents"
 local core = require "zklua.core"
 local failing_items = require "zklua.cli.held.failing_items"
 local items = require "zklua.recipes.queue.items"
+local oldest = require "zklua.cli.held.oldest"
 local paths = require "zklua.base.path"
 local readable_id = require "zklua.cli.held.readable_id"
 local roster = require "zklua.contender.roster"
@@ -131,9 +132,10 @@ function M.dead_letters(client, path)
 end
 
 -- Reads the consumers of a queue: the claims, and one entry for each session that has only tickets or worker nodes.
+-- `busy` counts the sessions with a claim; it is nil unless all consumers were read.
 ---@param client zklua.Client
 ---@param parent string  of the claims
----@return { holders: zklua.Found[], idle: zklua.Found[], unreadable: true? }|nil, string? message, string? code
+---@return { holders: zklua.Found[], idle: zklua.Found[], busy: integer?, unreadable: true? }|nil, string?, string?
 local function read_consumers(client, parent)
   local names, message, code = client:children(parent)
   if not names and code ~= "NONODE" then
@@ -150,7 +152,7 @@ local function read_consumers(client, parent)
     return nil, message, code
   end
   table.sort(nodes, function(a, b) return a.token < b.token or a.token == b.token and a.path < b.path end)
-  local holders, idle, workers, is_busy = {}, {}, {}, {}
+  local holders, idle, workers, is_busy, busy = {}, {}, {}, {}, 0
   for _, one in ipairs(nodes) do
     local name, worker = paths.name(one.path), workers[one.session]
     if claim_names.is_consumer(name) then
@@ -158,6 +160,7 @@ local function read_consumers(client, parent)
     else
       local id = one.id:match("^%S+ %d+ (.+)$")
       one.id, one.host = id or worker and worker.id or one.id, worker and worker.host
+      busy = busy + (is_busy[one.session] and 0 or 1)
       holders[#holders + 1], is_busy[one.session] = one, true
     end
   end
@@ -166,7 +169,8 @@ local function read_consumers(client, parent)
       idle[#idle + 1], one.id = one, one.id ~= "" and one.id or "session " .. one.session
     end
   end
-  return { holders = holders, idle = idle, unreadable = unreadable }
+  return { holders = holders, idle = idle, unreadable = unreadable,
+    busy = not unreadable and #names <= CONSUMERS_MAX and busy or nil }
 end
 
 --- For a search: returns the path of the queue that a node beside it suggests, or nil.
@@ -218,7 +222,7 @@ end
 local function count(client, thing, dialect)
   if not dialect then -- another program's layout, which has no delays
     thing.ready, thing.running, thing.delayed = #thing.waiting + thing.unread, #thing.holders, 0
-    thing.idle = {}
+    thing.idle, thing.busy, thing.ready_since = {}, #thing.holders, thing.waiting[1] and thing.waiting[1].since
     return false
   elseif thing.unread > LISTED_MAX then
     return false
@@ -238,8 +242,13 @@ local function count(client, thing, dialect)
     thing.kind, thing.by, thing.holders = "queue", IS_DIALECT[dialect] and dialect or nil, consumers.holders
     thing.unread = counts.ready + counts.delayed
   end
-  thing.idle, thing.unreadable = consumers.idle, consumers.unreadable
-  message, code = select(2, failing_items(place, thing))
+  thing.idle, thing.busy, thing.unreadable = consumers.idle, consumers.busy, consumers.unreadable
+  local since
+  since, message, code = oldest(client, place.items, counts.oldest)
+  if since or INACCESSIBLE[code] then
+    thing.ready_since = since and counts.ready > 0 and math.min(since, (counts.first_due or now()) / 1000) or nil
+    message, code = select(2, failing_items(place, thing))
+  end
   if code and not INACCESSIBLE[code] then
     return nil, message, code
   end

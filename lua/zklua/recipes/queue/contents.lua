@@ -5,6 +5,7 @@ local readable = require "zklua.base.readable"
 local listings = require "zklua.recipes.queue.view.listing"
 
 local ALL = 0x7fffffff
+local OLDEST = 1024 -- names of ready items that `count` asks for
 
 local contents = {}
 
@@ -45,22 +46,34 @@ function contents.size(place, state, deadline)
   return ({ ready = ready, leased = leased, delayed = found.total - leased - ready })[state] or found.total
 end
 
+---@class zklua.QueueCounts
+---@field ready integer
+---@field leased integer
+---@field delayed integer
+---@field next_due number|nil  of the delayed items, in milliseconds since 1970
+---@field first_due number|nil  the same of the ready items that have a due time
+---@field oldest string[]  the first of the other ready items, by sequence number
+
 --- Counts the items by state, from their names alone. Unlike `size`, it never writes: the caller supplies the time.
 ---@param place zklua.QueuePlace
 ---@param now number  milliseconds since 1970
 ---@param deadline number
----@return { ready: integer, leased: integer, delayed: integer, next_due: number? }|nil, string|nil, string|nil
+---@return zklua.QueueCounts|nil, string|nil, string|nil
 function contents.count(place, now, deadline)
   local lists, message, code = listings.list(place, { deadline = deadline })
   local listing = lists and lists.items.listing
   if not (lists and listing) then
-    return lists and { ready = 0, leased = 0, delayed = 0 }, message, code
+    return lists and { ready = 0, leased = 0, delayed = 0, oldest = {} }, message, code
   end
   local stems, has_times = listing:item_stems()
-  local irregular, due, _, next_due = listing:first_items(has_times and ALL or 0, items.rank(place.layout, stems), now)
+  local ranks, claims, is_claimed = items.rank(place.layout, stems), listings.claims(lists.claims), {}
+  for stem in pairs(ranks) do
+    ranks[stem] = 0 -- by age, whatever the priority
+  end
+  local irregular, due, _, next_due = listing:first_items(has_times and ALL or #claims + OLDEST, ranks, now)
   local regular = listing:count() - #irregular
   local ready = has_times and #due or regular
-  local counts = { ready = ready, leased = 0, delayed = regular - ready, next_due = next_due }
+  local counts = { ready = ready, leased = 0, delayed = regular - ready, next_due = next_due, oldest = {} }
   local function add(item, amount)
     local state = item.due and item.due > now and "delayed" or "ready"
     counts[state] = counts[state] + amount
@@ -70,13 +83,22 @@ function contents.count(place, now, deadline)
     local item = items.read(place.layout, name)
     if item and add(item, 1) == "delayed" then
       counts.next_due = math.min(counts.next_due or math.huge, item.due)
+    elseif item then
+      due[#due + 1] = name
     end
   end
-  for _, name in ipairs(listings.claims(lists.claims)) do
+  for _, name in ipairs(claims) do
     local item = items.read(place.layout, name)
     if item and listing:contains(name) then
       add(item, -1)
-      counts.leased = counts.leased + 1
+      counts.leased, is_claimed[name] = counts.leased + 1, true
+    end
+  end
+  for _, name in ipairs(due) do
+    local time = name:find("|", 1, true) and (items.read(place.layout, name) or {}).due
+    if not is_claimed[name] then
+      counts.first_due = time and math.min(time, counts.first_due or time) or counts.first_due
+      counts.oldest[#counts.oldest + 1] = not time and name or nil
     end
   end
   return counts
