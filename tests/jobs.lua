@@ -40,7 +40,7 @@ local NOT_QUICK = {
   { "cli/trees", "growth once_jobs" },
   { "cli/verbs", "doctor doctor_start dump_files elect held history hold hold_container hold_options hold_processes" },
   { "cli/verbs", "hold_start hold_status hold_stop incomplete kinds line no_effect once past queue refused_file" },
-  { "cli/verbs", "empty_input many_nodes refused_write register restricted slips task watch_output" },
+  { "cli/verbs", "empty_input many_nodes prometheus refused_write register restricted slips task watch_output" },
   { "lua", "ending strict" },
   { "lua/api", "callback_results ending examples ignored options tasks work wrong_use" },
   { "lua/base", "log" },

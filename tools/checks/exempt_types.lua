@@ -10,6 +10,7 @@
 ---@field confirm fun(self: zklua.Shell, action: string): true|nil, string|nil, string|nil
 ---@field only_says fun(self: zklua.Shell, what: string, is_empty: boolean|nil): boolean
 ---@field path fun(self: zklua.Shell, word: string): string
+---@field write fun(self: zklua.Shell, text: string)
 ---@field note fun(self: zklua.Shell, text: string, is_problem: boolean|nil)
 ---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)

@@ -115,10 +115,17 @@ local function say_locks(page, locks)
   end)
 end
 
+--- Returns an empty page: a list of lines, to which `family` and `sample` add.
+---@param label string|nil  as for `text`
+---@return table
+function prometheus.page(label)
+  return setmetatable({ label = label }, Page)
+end
+
 ---@param label string|nil  that every sample gets, as 'worker="1"'
 ---@return string
 function prometheus.text(runtime, label)
-  local page, sums = setmetatable({ label = label }, Page), metrics.of_program(runtime)
+  local page, sums = prometheus.page(label), metrics.of_program(runtime)
   say_requests(page, sums)
   say_sessions(page, runtime, sums)
   say_locks(page, runtime.locks)

@@ -1,5 +1,6 @@
 local look = require "zklua.cli.held.look"
 local queues = require "zklua.cli.held.queues"
+local scrape = require "zklua.cli.verbs.held.scrape"
 local show = require "zklua.cli.verbs.held.show"
 
 local function look_and_count(client, path, ephemerals)
@@ -36,7 +37,7 @@ local run_text = show.run("queues", look_briefly)
 return {
   summary = "list queues: their length, the age of the oldest item, and the consumers",
   arguments = show.ARGUMENTS,
-  options = { show.LONG, show.WATCH },
+  options = { show.LONG, show.WATCH, scrape.option() },
   details = [[
 queues -l /jobs   show who processes which item since when, the idle workers, and the first waiting items
 
@@ -45,14 +46,21 @@ and the last reason if you may read the item. In --json, they are in `failing_it
 `attempts` and `reason`, and `failing` counts all of them.
 
 Use `get` to see an item's data. --json adds the counts `ready`, `running`, `delayed` (by this
-host's clock) and `dead`, and the list `idle`: the workers that hold no item. If no queue is
-listed, the message on standard error gives the number of dead letters at PATH.
+host's clock) and `dead`, the list `idle` of the workers that hold no item, the number `busy` of the
+others, and `ready_since`: when the oldest ready item was added or became due. `busy` is left out
+above 1,000 claims, tickets and worker nodes. If no queue is listed, the message on standard error
+gives the number of dead letters at PATH.
 
 If an ACL hides one of these counts or a worker, the queue has `unreadable` in --json, and -l and
---json exit with status 1. An item that you may not read is counted like any other.]],
+--json exit with status 1. An item that you may not read is counted like any other.
+
+]] .. scrape.DETAILS .. [[
+
+It needs permission to read the oldest item. A PATH that does not exist is an error, and one without
+children is an empty queue.]],
 
   run = function(sh, args)
-    return (sh.json and run_json or args.long and run_long or run_text)(sh, args)
+    return ((sh.json or args.prometheus) and run_json or args.long and run_long or run_text)(sh, args)
   end,
   text = show.text,
 }

@@ -9,6 +9,7 @@ local look_at = require "zklua.cli.held.look"
 local places = require "zklua.cli.held.places"
 local queues = require "zklua.cli.held.queues"
 local removal = require "zklua.cli.verbs.held.removal"
+local scrape = require "zklua.cli.verbs.held.scrape"
 local search = require "zklua.cli.held.search"
 local shell_word = require "zklua.cli.display.shell_word"
 local view = require "zklua.cli.verbs.held.view"
@@ -27,7 +28,7 @@ local AT_ONCE = 100 -- paths that are inspected, and shown together
 local CROWDED = "LIMIT: the result is incomplete: %s has too many children to inspect. Name one of them to inspect it"
 
 M.ARGUMENTS = { { "PATH*", "the paths to inspect, or to search below (default: the current node)" } }
-M.LONG = { "-l --long", "show all details of each holder and waiter" }
+M.LONG = { "-l --long", "show all details of each holder and waiter", overridden_by = { "--prometheus" } }
 M.WATCH = view.OPTION
 
 -- What is at each of these paths. Ephemeral nodes that could not be read and may be of our kinds count as denied.
@@ -225,14 +226,17 @@ end
 function M.run(name, look, owner)
   look = look or look_at
   return function(sh, args)
+    local function list(here)
+      return show(here, name, look, owner)
+    end
     if removal.is_wanted(args) then
       return removal.run(sh, args)
     elseif args.watch then
-      return view.run(sh, function(here)
-        return show(here, name, look, owner)
-      end)
+      return view.run(sh, list)
+    elseif args.prometheus then
+      return scrape.run(sh, name, args.path, list)
     end
-    return show(sh, name, look, owner)
+    return list(sh)
   end
 end
 

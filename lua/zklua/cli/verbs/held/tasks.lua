@@ -1,22 +1,41 @@
 local lines = require "zklua.cli.verbs.held.lines"
 local look_closer = require "zklua.cli.held.look_closer"
+local scrape = require "zklua.cli.verbs.held.scrape"
 local show = require "zklua.cli.verbs.held.show"
 local visible = require "zklua.cli.display.visible"
+
+local list = show.run("tasks", look_closer)
+local list_all = show.run("tasks", function(client, path, ephemerals)
+  return look_closer(client, path, ephemerals, true)
+end, function(node)
+  return node.path:match("^(.+)/Tasks$") or node.path:match("^(.+)/Failed$")
+end)
 
 return {
   summary = "list task pools: waiting, running and failed tasks, and the workers",
   arguments = show.ARGUMENTS,
   options = {
-    { "-l --long", "show each worker, and up to 100 unfinished tasks: the progress, or a dead letter's reason" },
+    { "-l --long", "show each worker, and up to 100 unfinished tasks: the progress, or a dead letter's reason",
+      overridden_by = { "--prometheus" } },
     show.WATCH,
+    scrape.option(),
   },
   details = [[
 tasks            list all task pools
 tasks -l /work   show the individual tasks
 
-To requeue a failed task, call `c:tasks(PATH):retry(NAME)` in the console.]],
+To requeue a failed task, run `zklua task retry PATH NAME`.
 
-  run = show.run("tasks", look_closer),
+In --json, `busy` counts the workers that run a task, and `ready_since` is when the waiting task
+with the lowest sequence number was submitted or retried.
+
+]] .. scrape.DETAILS .. [[
+
+It also lists the pools that have no worker and no waiting task. A PATH that does not exist is an error.]],
+
+  run = function(sh, args)
+    return (args.prometheus and list_all or list)(sh, args)
+  end,
 
   text = function(thing, _, sh)
     local text = { lines.details(thing, sh.screen) }

@@ -3,6 +3,7 @@ local container = require "zklua.cli.verbs.hold.container"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local listings = require "zklua.cli.verbs.hold.once.listings"
+local scrape = require "zklua.cli.verbs.held.scrape"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 local turn = require "zklua.cli.verbs.hold.turn"
 
@@ -65,6 +66,7 @@ return {
     { "--force", "run even if the job is done, exhausted or in its backoff", overridden_by = LISTINGS },
     { "-s --status", "list the job's recent runs" },
     { "--list", "list the jobs at or below PATH", overridden_by = { "--status" } },
+    scrape.option("--list"),
     { started_file.OPTION[1], started_file.OPTION[2], overridden_by = LISTINGS },
   }), LISTINGS),
   details = [[
@@ -93,6 +95,9 @@ Unlike flock's, --timeout limits the run and not the wait.
 once --status /jobs/report
 once --list
 
+]] .. scrape.DETAILS .. [[
+
+
 PATH is never deleted, even with --container.
 
 COMMAND is supervised as in `help lock`. Except with -E 0, status 0 always means that the job is done:
@@ -111,6 +116,8 @@ backoff (-E sets another status, and --quiet hides the message);
     local problem = check_options(args)
     if problem then
       return nil, "once: " .. problem, "USAGE"
+    elseif args.prometheus then
+      return scrape.run(sh, "once", { args.path }, listings.list)
     elseif args.list then
       return listings.list(sh, args)
     elseif args.status then
