@@ -105,3 +105,57 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} cannot reach any ZooKeeper server."
           description: Check the client's network.
+
+  # These rules need the files that `--prometheus` writes: see docs/operating/monitoring.md.
+  - name: work
+    rules:
+      - alert: ZkluaDeadLetters
+        expr: zklua_queues_dead_items > 0 or zklua_tasks_dead_items > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.path }} has {{ $value }} dead letters."
+          description: Run `zklua queue failed PATH` or `zklua tasks -l PATH` to see the reasons. Then retry or remove them.
+      - alert: ZkluaQueueWithoutWorkers
+        # A worker that cron starts is absent most of the time, so the age must exceed its interval.
+        expr: zklua_queues_oldest_ready_age_seconds > 3600 and zklua_queues_busy_workers + zklua_queues_idle_workers == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.path }} has no worker, and an item has waited for {{ $value | humanizeDuration }}."
+          description: Start a worker.
+      - alert: ZkluaTasksWithoutWorkers
+        expr: zklua_tasks_oldest_ready_age_seconds > 3600 and zklua_tasks_busy_workers + zklua_tasks_idle_workers == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The pool {{ $labels.path }} has no worker, and a task has waited for {{ $value | humanizeDuration }}."
+          description: Start a worker.
+      - alert: ZkluaJobOverdue
+        # Healthy runs can start over two periods apart, if --every is half the interval. A success counts only when
+        # its run has ended, so the rule also allows for the last run, and for a next one that takes twice as long.
+        expr: max by (instance) (zklua_once_scrape_timestamp_seconds) - on (instance) group_right zklua_once_last_success_timestamp_seconds > 2.25 * (zklua_once_period_seconds > 0) + 3 * zklua_once_last_success_duration_seconds
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.path }} has not succeeded for over two periods, or never."
+          description: Run `zklua once --status PATH` to see its runs, and check the crontabs.
+      - alert: ZkluaElectionWithoutLeader
+        expr: zklua_elections_has_leader == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The election {{ $labels.path }} has no leader."
+          description: Start a candidate.
+      - alert: ZkluaScrapeFailed
+        expr: label_replace({__name__=~"zklua_.+_scrape_success"} == 0, "listing", "$1", "__name__", "zklua_(.+)_scrape_success")
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "`zklua {{ $labels.listing }}` on {{ $labels.instance }} cannot search all of {{ $labels.path }}."
+          description: Other alerts may be missing. Run the command with --prometheus on that host to see the error.
+      - alert: ZkluaScrapeStale
+        expr: label_replace({__name__=~"zklua_.+_scrape_timestamp_seconds"}, "listing", "$1", "__name__", "zklua_(.+)_scrape_.+") < time() - 900
+        labels: { severity: warning }
+        annotations:
+          summary: "The metrics of `zklua {{ $labels.listing }}` for {{ $labels.path }} on {{ $labels.instance }} are over 15 minutes old."
+          description: Check the cron job or timer that writes them.

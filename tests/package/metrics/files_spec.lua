@@ -1,5 +1,6 @@
 -- docs/metrics, beside what real servers and programs tell: no panel is empty, and no alert waits for what never comes.
 local apache = require("support.apache")
+local desks = require("support.shell")
 local files = require("support.file")
 local json = require("zklua.base.json")
 local Machines = require("support.machines")
@@ -30,6 +31,8 @@ server.2=zk2:2888:3888
 server.3=zk3:2888:3888
 ]]
 
+local KEYWORDS = { ["and"] = true, ["or"] = true, unless = true, group_right = true }
+
 -- PromQL of the dashboard, with all that Grafana puts in.
 local function expressions()
   local list = {}
@@ -47,7 +50,7 @@ local function metrics_of(expression)
   local bare = expression:gsub("%b{}", ""):gsub("%b[]", ""):gsub('"[^"]*"', "")
     :gsub("%f[%a]by%s*%b()", ""):gsub("%f[%a]on%s*%b()", "")
   for name, after in bare:gmatch("%f[%w_]([%a_][%w_]*)%s*(.?)") do
-    if after ~= "(" and not name:find("^unless$") and not name:find("^or$") then
+    if after ~= "(" and not KEYWORDS[name] then
       names[#names + 1] = name
     end
   end
@@ -84,6 +87,98 @@ local function assert_page_alerts(page, expected)
   end
   assert_alerts(60, series, 7, expected)
 end
+
+--- Returns what the four listings print, as one file.
+local function listings(desk, election)
+  local page = ""
+  for _, line in ipairs({ "queues", "tasks", "once --list", "elections " .. (election or "") }) do
+    local out, _, _, partial = desk:run(line .. " --prometheus")
+    page = page .. (out or partial)
+  end
+  return page
+end
+
+--- Checks which alerts fire if nothing changes for `minutes` after `page` was printed. The file is written each minute,
+--- unless it `is_stale`.
+local function assert_listing_alerts(page, minutes, expected, is_stale)
+  promtool.check_metrics(page)
+  local series, start = { ['znode_count{job="zookeeper"}'] = "9x" .. minutes }, page:match("scrape_timestamp%S*} (%d+)")
+  for name, labels, value in page:gmatch("\n(zklua_[%w_]+){(.-)} (%S+)") do
+    local has_backlog = name:find("oldest")
+      and not page:find(("%s{%s} 0"):format(name:gsub("oldest.*", "ready_items"), labels), 1, true)
+    local step = not is_stale and (has_backlog or name:find("scrape_timestamp")) and 60 or 0
+    series[('%s{%s,instance="a"}'):format(name, labels)] = ("%.3f+%dx%d")
+      :format(name:find("timestamp") and value - start or tonumber(value), step, minutes) -- promtool starts in 1970
+  end
+  assert_alerts(60, series, minutes, expected)
+end
+
+describe("the rules for --prometheus #once", function()
+  local desk, c
+
+  before_each(function()
+    desk = desks.new()
+    desk.shell:use(desk.client, { servers = "memory:" }) -- `once` requires that servers are named
+    c = desk.client
+  end)
+
+  after_each(function()
+    c:close()
+  end)
+
+  it("are silent for delayed items, backlogs with workers, a first run and a leader", function()
+    assert(c:queue('/later "\\é'):put("x", { delay = 86400 }))
+    assert(c:queue("/busy"):put("x") and c:queue("/busy"):put("y") and c:queue("/busy"):take())
+    local pool = c:tasks("/pool")
+    zk.spawn(pool.work, pool, { handlers = { kind = function() end } })
+    assert(pool:submit("other") and pool:result(assert(pool:submit("kind"))))
+    assert(c:once("/ever"):run(function() end))
+    local page
+    assert(c:election("/leader"):campaign(function()
+      assert(c:once("/first", { every = 60 }):run(function()
+        page = listings(desk, "/leader")
+      end))
+    end))
+    assert_listing_alerts(page, 120, {})
+    assert_listing_alerts(page, 20, { "ZkluaScrapeStale" }, true)
+  end)
+
+  it("fire for a backlog without workers, but not between the runs of an hourly worker", function()
+    assert(c:queue("/q"):put("x") and c:tasks("/pool"):submit("kind"))
+    assert_listing_alerts(listings(desk), 61, {})
+    assert_listing_alerts(listings(desk), 70, { "ZkluaQueueWithoutWorkers", "ZkluaTasksWithoutWorkers" })
+  end)
+
+  it("fire for dead letters and for failed tasks", function()
+    assert(c:queue("/q"):put("x") and assert(c:queue("/q"):take()):fail("broken"))
+    assert_listing_alerts(listings(desk), 5, { "ZkluaDeadLetters" })
+    assert(c:delete("/q-failed", { recursive = true }))
+    local pool = c:tasks("/pool")
+    zk.spawn(pool.work, pool, { tries = 1, handlers = { kind = function() return nil, "broken" end } })
+    assert.is_nil(pool:result(assert(pool:submit("kind"))))
+    assert_listing_alerts(listings(desk), 5, { "ZkluaDeadLetters" })
+  end)
+
+  it("fire for an overdue job, but not if its period is half the interval", function()
+    assert(c:once("/job", { every = 3600 }):run(function() end))
+    assert_listing_alerts(listings(desk), 130, {})
+    assert_listing_alerts(listings(desk), 155, { "ZkluaJobOverdue" })
+  end)
+
+  it("allow for a job whose runs take many periods", function()
+    assert(c:once("/job", { every = 60 }):run(function() end))
+    local page = listings(desk):gsub("(\nzklua_once_last_success_duration%S+) %S+", "%1 3600")
+    assert_listing_alerts(page, 180, {})
+    assert_listing_alerts(page, 200, { "ZkluaJobOverdue" })
+  end)
+
+  it("fire for a job that has only failed, an election without a leader, and a failed search", function()
+    assert.is_nil(c:once("/job", { every = 86400 }):run(function() return nil, "broken" end))
+    assert_listing_alerts(listings(desk, "/leader"), 20, { "ZkluaJobOverdue", "ZkluaElectionWithoutLeader" })
+    assert(c:set_acl("/job", { { scheme = "world", id = "anyone", perms = "a" } }))
+    assert_listing_alerts(listings(desk, "/job"), 20, { "ZkluaScrapeFailed" })
+  end)
+end)
 
 describe("docs/metrics", function()
   it("has rules that fire when they should", function()
@@ -134,6 +229,9 @@ describe("docs/metrics", function()
     end
     local c = assert(zk.connect(leader.connect_string))
     assert(c:lock("/lock"):with(function() end))
+    assert(c:queue("/queue"):put("x") and c:tasks("/pool"):submit("x"))
+    assert(c:once("/job", { every = 60 }):run(function() end))
+    local work = listings(desks.new({ connect = { servers = leader.connect_string } }, c), "/leader")
     c:close()
     local function scrape(is_ready)
       return assert(apache.wait_for(60, function()
@@ -143,7 +241,7 @@ describe("docs/metrics", function()
       end))
     end
     local healthy = scrape(function(page) return page:find("\nsynced_followers 2\n") end)
-    local told = healthy .. zk.prometheus() .. "up 1\n"
+    local told = healthy .. zk.prometheus() .. work .. "up 1\n"
     local asked = { ELSEWHERE, files.read(ALERTS):gsub("[^\n]*", function(line)
       return line:match("^%s+expr: (.*)") or ""
     end), (table.unpack or unpack)(expressions()) }
