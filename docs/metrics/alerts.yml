@@ -116,28 +116,28 @@ groups:
           summary: "{{ $labels.path }} has {{ $value }} dead letters."
           description: Run `zklua queue failed PATH` or `zklua tasks -l PATH` to see the reasons. Then retry or remove them.
       - alert: ZkluaQueueWithoutWorkers
-        # A worker that cron starts is absent most of the time, so the age must exceed its interval.
-        expr: zklua_queues_oldest_ready_age_seconds > 3600 and zklua_queues_busy_workers + zklua_queues_idle_workers == 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The queue {{ $labels.path }} has no worker, and an item has waited for {{ $value | humanizeDuration }}."
-          description: Start a worker.
-      - alert: ZkluaTasksWithoutWorkers
-        expr: zklua_tasks_oldest_ready_age_seconds > 3600 and zklua_tasks_busy_workers + zklua_tasks_idle_workers == 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The pool {{ $labels.path }} has no worker, and a task has waited for {{ $value | humanizeDuration }}."
-          description: Start a worker.
-      - alert: ZkluaJobOverdue
-        # Healthy runs can start over two periods apart, if --every is half the interval. A success counts only when
-        # its run has ended, so the rule also allows for the last run, and for a next one that takes twice as long.
-        expr: max by (instance) (zklua_once_scrape_timestamp_seconds) - on (instance) group_right zklua_once_last_success_timestamp_seconds > 2.25 * (zklua_once_period_seconds > 0) + 3 * zklua_once_last_success_duration_seconds
+        # A worker that cron starts is absent most of the time. The age then falls at each of its runs.
+        expr: zklua_queues_ready_items > 0 and zklua_queues_busy_workers + zklua_queues_idle_workers == 0 unless resets(zklua_queues_oldest_ready_age_seconds[5m]) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The job {{ $labels.path }} has not succeeded for over two periods, or never."
+          summary: "The queue {{ $labels.path }} has {{ $value }} ready items and no worker."
+          description: Start a worker.
+      - alert: ZkluaTasksWithoutWorkers
+        expr: zklua_tasks_ready_items > 0 and zklua_tasks_busy_workers + zklua_tasks_idle_workers == 0 unless resets(zklua_tasks_oldest_ready_age_seconds[5m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The pool {{ $labels.path }} has {{ $value }} waiting tasks and no worker."
+          description: Start a worker.
+      - alert: ZkluaJobOverdue
+        # A quarter of the period is left for catching up. A success counts only when its run has ended, so the rule
+        # also allows for the last run, and for a next one that takes twice as long.
+        expr: max by (instance) (zklua_once_scrape_timestamp_seconds) - on (instance) group_right zklua_once_last_success_timestamp_seconds > 1.25 * (zklua_once_period_seconds > 0) + 3 * zklua_once_last_success_duration_seconds
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.path }} has not succeeded in its last period, or never."
           description: Run `zklua once --status PATH` to see its runs, and check the crontabs.
       - alert: ZkluaElectionWithoutLeader
         expr: zklua_elections_has_leader == 0

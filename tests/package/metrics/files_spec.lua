@@ -143,10 +143,19 @@ describe("the rules for --prometheus #once", function()
     assert_listing_alerts(page, 20, { "ZkluaScrapeStale" }, true)
   end)
 
-  it("fire for a backlog without workers, but not between the runs of an hourly worker", function()
+  it("fire for a backlog without workers", function()
     assert(c:queue("/q"):put("x") and c:tasks("/pool"):submit("kind"))
-    assert_listing_alerts(listings(desk), 61, {})
-    assert_listing_alerts(listings(desk), 70, { "ZkluaQueueWithoutWorkers", "ZkluaTasksWithoutWorkers" })
+    assert_listing_alerts(listings(desk), 14, {})
+    assert_listing_alerts(listings(desk), 16, { "ZkluaQueueWithoutWorkers", "ZkluaTasksWithoutWorkers" })
+  end)
+
+  it("are silent between the runs of a worker that cron starts every 15 minutes", function()
+    assert(c:queue("/q"):put("x"))
+    local series = { ['znode_count{job="zookeeper"}'] = "9x60" }
+    for name, value in listings(desk):gmatch('\n(zklua_queues_[%w_]+{path="/q"}) (%S+)') do
+      series[name] = name:find("oldest") and ("0+60x14 "):rep(4) or value .. "x60"
+    end
+    assert_alerts(60, series, 59, {})
   end)
 
   it("fire for dead letters and for failed tasks", function()
@@ -159,16 +168,16 @@ describe("the rules for --prometheus #once", function()
     assert_listing_alerts(listings(desk), 5, { "ZkluaDeadLetters" })
   end)
 
-  it("fire for an overdue job, but not if its period is half the interval", function()
+  it("fire for an overdue job before its second missed run", function()
     assert(c:once("/job", { every = 3600 }):run(function() end))
-    assert_listing_alerts(listings(desk), 130, {})
-    assert_listing_alerts(listings(desk), 155, { "ZkluaJobOverdue" })
+    assert_listing_alerts(listings(desk), 85, {})
+    assert_listing_alerts(listings(desk), 95, { "ZkluaJobOverdue" })
   end)
 
   it("allow for a job whose runs take many periods", function()
     assert(c:once("/job", { every = 60 }):run(function() end))
     local page = listings(desk):gsub("(\nzklua_once_last_success_duration%S+) %S+", "%1 3600")
-    assert_listing_alerts(page, 180, {})
+    assert_listing_alerts(page, 190, {})
     assert_listing_alerts(page, 200, { "ZkluaJobOverdue" })
   end)
 
