@@ -19,7 +19,7 @@ return {
   {
     name = "child-unbound", trial = "lock", from = 121,
     what = "a child process is not bound to the leases around it",
-    { file = "lua/zklua/task/child.lua", from = "task:leases()", to = "{}" },
+    { file = "lua/zklua/task/child.lua", from = "{}, task:leases(), {}", to = "{}, {}, {}" },
   },
   {
     name = "outer-loss-hidden", trial = "once", from = 136,

@@ -92,6 +92,7 @@ function Client:names_below(path, options) end
 ---@field tasks table<any, zklua.Task>  by coroutine or visitor
 ---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
 ---@field drains zklua.Drains|nil
+---@field spare fun(is_spared: boolean)  whether the running coroutine may block after a signal
 ---@field drain_period number|nil  of `zklua register`
 local Runtime = {}
 
@@ -438,6 +439,8 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field has_waited boolean|nil  of a request
 ---@field takes_jobs boolean|nil  it, or a task of its groups, has taken from a channel
 ---@field cancelled_at number|nil  by an exiting nginx worker
+---@field refused integer  waits in a row that have failed at once
+---@field step_down_of zklua.Held|nil  the term whose `step_down` it has yet to finish
 local Task = {}
 
 ---@return number|nil

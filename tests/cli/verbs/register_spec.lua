@@ -169,7 +169,7 @@ describe("register #once", function()
       { "--fall requires --check", "web", "h:80", "--fall", "3" },
       { "--rise requires --check", "web", "h:80", "--rise", "1" },
       { "invalid --fall 0: expected at least 1", "web", "h:80", "--check", "true", "--fall", "0" },
-      { "invalid --rise -2: expected 1 or more", "web", "h:80", "--check", "true", "--rise", "-2" },
+      { "invalid --rise -2: expected at least 1", "web", "h:80", "--check", "true", "--rise", "-2" },
       { "expected an integer", "web", "h:80", "--check", "true", "--fall", "1.5" },
       { "--drain: invalid duration", "web", "h:80", "--drain", "soon" },
     }) do

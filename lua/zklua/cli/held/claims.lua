@@ -18,18 +18,11 @@ function M.is_consumer(name)
   return name:find("^_c_.*%-worker$") ~= nil or tickets.key(name) ~= nil
 end
 
---- Whether this is the name of an item in one of the known dialects.
----@param name string
----@return boolean
-function M.is_item(name)
-  return layouts.matches_any(name, ITEMS)
-end
-
 --- Whether a queue gives this name to a child of PATH-claims. The name of a claim with a custom prefix proves nothing.
 ---@param name string
 ---@return boolean
 function M.is_queue_node(name)
-  return M.is_consumer(name) or M.is_item(name)
+  return M.is_consumer(name) or layouts.matches_any(name, ITEMS) or false
 end
 
 --- Whether a node holds the claims of a queue, which have their worker's node beside them.

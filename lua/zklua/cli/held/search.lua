@@ -1,10 +1,8 @@
 --- Finds what is held below a path: by one question, `dump`, which tells all ephemeral nodes whoever may read
 --- them; where the server refuses it, or what is looked for can be there without any, by a walk.
-local claims = require "zklua.cli.held.claims"
 local connect_string = require "zklua.session.connect_string"
 local denials = require "zklua.cli.trees.denied"
 local ephemerals = require "zklua.cli.held.ephemerals"
-local paths = require "zklua.base.path"
 local places = require "zklua.cli.held.places"
 local sorted_keys = require "zklua.base.sorted_keys"
 local walks = require "zklua.cli.trees.walk"
@@ -16,9 +14,6 @@ local unpack = require("zklua.base.compat").unpack
 local M = {}
 
 local NODES_MAX = 100000 -- of a walk
-local SAMPLE = 10 -- items of one parent that a walk visits
-local NUMBERED = ("%d"):rep(10)
-local POOL_FOLDERS = { Tasks = true, Status = true, Failed = true }
 local NEAR, FEW = 4, 100 -- levels, and children of each node, that are looked at behind the place where it stops
 local REFUSED = "the four-letter command `dump` is disabled on %s, so nodes were read one by one, which is "
   .. "slower and can be incomplete. " .. words.ENABLE
@@ -33,50 +28,33 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field stopped string|nil  the error if the walk reached its limit
 ---@field advice string|nil   why `dump` could not be used
 
--- Returns the children to visit: all but the items after the first SAMPLE. Items are those of a queue, its dead
--- letters, ids and records of failures, and the tasks of a pool. `queues` has the paths that have claims beside them.
--- If items are left out, `sample` gets the paths of the visited ones, each with the parent.
-local function without_items(queues, parent, names, sample)
-  local queue = parent:match("^(.*)%-failed$") or parent:match("^(.*)%-tries$") or parent
-  local pattern = parent:find("%-ids$") and names[#names] == "new" and "."
-    or (queues[queue] or POOL_FOLDERS[paths.name(parent)]) and NUMBERED
-  local rest, items = {}, {}
-  for _, name in ipairs(names) do
-    local is_item = pattern and name:find(pattern) or claims.is_item(name)
-    items[#items + 1] = is_item and name or nil
-    rest[#rest + 1] = not (is_item and #items > SAMPLE) and name or nil
-  end
-  for i = 1, #rest < #names and not parent:find("%-failed$") and SAMPLE or 0 do -- a dead letter has a child
-    sample[paths.child(parent, items[i])] = parent
+-- Returns the children to visit, without the items, dead letters or ids of a queue that has so many that they alone
+-- would end the walk. `queues` has the paths that have claims beside them.
+local function without_items(queues, parent, names)
+  local is_ids = parent:find("%-ids$") and names[#names] == "new"
+  local is_queue = queues[parent:match("^(.*)%-failed$") or parent]
+  local rest, item = {}, #names >= NODES_MAX and (is_ids and "." or is_queue and ("%d"):rep(10))
+  for i, name in ipairs(names) do
+    rest[#rest + 1] = not (item and i > 1 and name:find(item)) and name or nil
   end
   return rest
 end
 
--- Adds the nodes below a path, or only the nearest, as Walk:visit does. Items have no children, so if a sampled one
--- has some, its siblings are no items either: the walk is repeated with their parent in `whole`.
-local function walk(search, client, path, found, owner, whole, is_near)
-  local sample, must_repeat, denied = {}, false, denials.new()
+-- Adds the nodes below a path, or only the nearest, as Walk:visit does.
+local function walk(search, client, path, found, owner, is_near)
   local function choose(parent, names)
     names = found:choose(parent, names)
-    names = whole[parent] and names or without_items(found.queues, parent, names, sample)
+    names = found.kinds.queue and without_items(found.queues, parent, names) or names
     return is_near and #names > FEW and { unpack(names, 1, FEW) } or names
   end
-  local options = { closed = denied.add, choose = choose, depth = is_near and NEAR }
-  local ok, stopped, code = walks.new(client, path, options):visit(NODES_MAX, function(node)
-    if sample[node.path] and node.children_count > 0 then
-      whole[sample[node.path]], must_repeat = true, true
-    end
+  local options = { closed = not is_near and search.denied.add or nil, choose = choose, depth = is_near and NEAR }
+  return walks.new(client, path, options):visit(NODES_MAX, function(node)
     if node.depth > 0 then -- the first node would lead to its parent, which is outside the search
       search.ephemerals[node.path] = node.ephemeral_owner
       found:add(node.path, node.ephemeral_owner ~= nil)
       search.paths[#search.paths + 1] = owner and owner(node) or nil
     end
   end)
-  if ok and must_repeat and not stopped then
-    return walk(search, client, path, found, owner, whole, is_near)
-  end
-  search.denied = is_near and search.denied or denied
-  return ok, stopped, code
 end
 
 --- What a person can do about a server that does not answer `dump`; nil: nothing.
@@ -106,10 +84,10 @@ function M.find(client, path, kinds, is_quiet, owner, shared)
     advice = not nodes and M.advice(client, refusal, why) or nil }
   found:add_all(search.ephemerals)
   if not nodes or is_quiet then
-    local ok, stopped, code = walk(search, client, path, found, owner, {})
+    local ok, stopped, code = walk(search, client, path, found, owner)
     if ok and stopped then -- one large tree must not hide all that come behind it
       search.stopped = STOPPED:format(when.count(NODES_MAX), stopped)
-      ok, stopped, code = walk(search, client, path, found, owner, {}, true)
+      ok, stopped, code = walk(search, client, path, found, owner, true)
     end
     if not ok then
       return nil, stopped, code

@@ -12,7 +12,8 @@ local running = require "zklua.contender.held.running"
 ---@param fn fun(term: zklua.Held): ...
 ---@param term zklua.Held
 local function call_shielded(runtime, fn, term)
-  runtime:current().refused = 0 -- the term's function may have reached the limit of failed waits
+  local task = assert(runtime:current())
+  task.refused = 0 -- the term's function may have reached the limit of failed waits
   runtime:shield(function()
     returned.raise_failure(runtime:with_rollback(fn)(term))
   end)

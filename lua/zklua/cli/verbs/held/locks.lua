@@ -24,10 +24,9 @@ the lock.
 
 
 Searching: unless PATH is itself a lock, locks are found with the four-letter command `dump`. If the
-server does not answer it in full, the first 100,000 nodes are searched instead, which include only
-the first 10 items of each queue or task pool. If that limit or an ACL may have hidden something,
-the command prints what it found, reports why and exits with status 1; so do
-`elections`, `queues`, `tasks`, `members` and `services`.
+server does not answer it in full, the first 100,000 nodes are searched instead. If that limit or an
+ACL may have hidden something, the command prints what it found, reports why and exits with status
+1; so do `elections`, `queues`, `tasks`, `members` and `services`.
 
 With --json, each object has the fields that `c:inspect` returns.]],
 

@@ -34,7 +34,8 @@ return function(runtime, settings, hooks)
       local counts, needed = passed ~= is_healthy, passed and settings.rise or settings.fall
       if counts or in_a_row == 1 then
         local progress = counts and needed > 1 and (" (%d of %.0f)"):format(in_a_row, needed) or ""
-        hooks.log(passed and "health check passed" .. progress or ("health check failed%s: %s"):format(progress, reason))
+        hooks.log(passed and "health check passed" .. progress
+          or ("health check failed%s: %s"):format(progress, reason))
       end
       if counts and in_a_row == needed then
         is_healthy = passed
