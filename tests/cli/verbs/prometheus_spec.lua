@@ -163,6 +163,7 @@ describe("--prometheus", function()
       assert(desk:run("queues --prometheus") and desk:run("tasks --prometheus"))
       return c:metrics().bytes_out - before
     end
+    assert(c:ensure("/pool/Status") and c:ensure("/pool/Failed"))
     fill("/q", "qn-", 100)
     fill("/pool/Tasks", "kind-", 100)
     local few = requests()
@@ -171,11 +172,24 @@ describe("--prometheus", function()
     assert.equal(few, requests())
   end)
 
-  it("searches below nodes that only have the names of items", function()
-    for i = 1, 12 do
-      assert(c:queue(("/app/Tasks/job-%010d/q"):format(i)):put("x"))
+  it("searches below all nodes that only resemble items", function()
+    for parent, prefix in pairs({ ["/app/Tasks"] = "job-", ["/app/Status"] = "t" }) do
+      fill(parent, prefix, 12)
+      local path = ("%s/%s%010d/q"):format(parent, prefix, 11)
+      assert(c:queue(path):put("x"))
+      assert.equal(1, scrape("queues")[path].ready_items)
     end
-    assert.equal(1, scrape("queues")["/app/Tasks/job-0000000012/q"].ready_items)
+  end)
+
+  it("takes no other folder named Failed for a pool, and `tasks -l` shows a pool with only failed tasks", function()
+    assert(c:ensure("/shop/Failed/order"))
+    local pool = c:tasks("/pool")
+    local worker = zk.spawn(pool.work, pool, { tries = 1, handlers = { kind = function() return nil, "broken" end } })
+    assert.is_nil(pool:result(assert(pool:submit("kind"))))
+    assert(pool:close() and worker:wait())
+    local values = scrape("tasks")
+    assert.same({ 1 }, { values["/pool"].dead_items, values["/shop"] })
+    assert.matches("failed +kind%-0+.*broken", assert(desk:run("tasks -l /pool")))
   end)
 
   it("is a usage error with other forms of output, and with actions", function()

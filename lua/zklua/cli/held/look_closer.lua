@@ -77,7 +77,10 @@ return function(client, path, ephemerals, with_idle)
   folder, message, code = client:exists(paths.child(path, "Tasks")) -- nobody works there now
   local is_idle = not folder or folder.children_count == 0
   if folder == false and with_idle then -- an empty container is deleted
-    folder, message, code = client:exists(paths.child(path, "Failed"))
+    folder, message, code = client:exists(paths.child(path, "Status")) -- a failed task has a status too
+    if folder then
+      folder, message, code = client:exists(paths.child(path, "Failed"))
+    end
   end
   if folder == nil and (code ~= "NOAUTH" or with_idle) then
     return nil, message, code

@@ -3,6 +3,7 @@
 local connect_string = require "zklua.session.connect_string"
 local denials = require "zklua.cli.trees.denied"
 local ephemerals = require "zklua.cli.held.ephemerals"
+local paths = require "zklua.base.path"
 local places = require "zklua.cli.held.places"
 local sorted_keys = require "zklua.base.sorted_keys"
 local walks = require "zklua.cli.trees.walk"
@@ -14,6 +15,8 @@ local unpack = require("zklua.base.compat").unpack
 local M = {}
 
 local NODES_MAX = 100000 -- of a walk
+local NUMBERED = ("%d"):rep(10)
+local POOL_FOLDERS = { Tasks = true, Status = true, Failed = true }
 local NEAR, FEW = 4, 100 -- levels, and children of each node, that are looked at behind the place where it stops
 local REFUSED = "the four-letter command `dump` is disabled on %s, so nodes were read one by one, which is "
   .. "slower and can be incomplete. " .. words.ENABLE
@@ -28,23 +31,30 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field stopped string|nil  the error if the walk reached its limit
 ---@field advice string|nil   why `dump` could not be used
 
--- Returns the children to visit, without the items, dead letters or ids of a queue that has so many that they alone
--- would end the walk. `queues` has the paths that have claims beside them.
-local function without_items(queues, parent, names)
+-- Returns the children to visit: of the items below `parent`, only the first. Items are the nodes with the names of the
+-- default dialect, a queue's ids, and the tasks of a pool. In other dialects, only a queue with claims beside it counts,
+-- if its items alone would end the walk. `folders` collects those of the pools.
+local function without_items(queues, folders, parent, names)
   local is_ids = parent:find("%-ids$") and names[#names] == "new"
-  local is_queue = queues[parent:match("^(.*)%-failed$") or parent]
-  local rest, item = {}, #names >= NODES_MAX and (is_ids and "." or is_queue and ("%d"):rep(10))
-  for i, name in ipairs(names) do
-    rest[#rest + 1] = not (item and i > 1 and name:find(item)) and name or nil
+  local is_queue = #names >= NODES_MAX and queues[parent:match("^(.*)%-failed$") or parent]
+  local item = is_ids and "." or (is_queue or folders[parent]) and NUMBERED or "^qn%-.*" .. NUMBERED
+  local rest, has, has_item = {}, {}, false
+  for _, name in ipairs(names) do
+    local is_item = name:gsub("^|%x+|", ""):find(item) -- a delayed item has its due time in front
+    rest[#rest + 1] = not (is_item and has_item) and name or nil
+    has[name], has_item = POOL_FOLDERS[name], has_item or is_item
+  end
+  for name in pairs(has.Tasks and has.Status and has.Failed and has or {}) do
+    folders[paths.child(parent, name)] = true
   end
   return rest
 end
 
 -- Adds the nodes below a path, or only the nearest, as Walk:visit does.
 local function walk(search, client, path, found, owner, is_near)
+  local folders = {}
   local function choose(parent, names)
-    names = found:choose(parent, names)
-    names = found.kinds.queue and without_items(found.queues, parent, names) or names
+    names = without_items(found.queues, folders, parent, found:choose(parent, names))
     return is_near and #names > FEW and { unpack(names, 1, FEW) } or names
   end
   local options = { closed = not is_near and search.denied.add or nil, choose = choose, depth = is_near and NEAR }

@@ -54,7 +54,8 @@ end
 ---@field first_due number|nil  the same of the ready items that have a due time
 ---@field oldest string[]  the first of the other ready items, by sequence number
 
---- Counts the items by state, from their names alone. Unlike `size`, it never writes: the caller supplies the time.
+--- Counts the items by state and names the oldest, from their names alone. Unlike `size`, it never writes: the caller
+--- supplies the time.
 ---@param place zklua.QueuePlace
 ---@param now number  milliseconds since 1970
 ---@param deadline number

@@ -26,7 +26,8 @@ the lock.
 Searching: unless PATH is itself a lock, locks are found with the four-letter command `dump`. If the
 server does not answer it in full, the first 100,000 nodes are searched instead. If that limit or an
 ACL may have hidden something, the command prints what it found, reports why and exits with status
-1; so do `elections`, `queues`, `tasks`, `members` and `services`.
+1; so do `elections`, `queues`, `tasks`, `members` and `services`. A search does not look
+below a queue's items, whose names are qn-NUMBER, or below the tasks of a pool.
 
 With --json, each object has the fields that `c:inspect` returns.]],
 

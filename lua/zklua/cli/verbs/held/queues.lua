@@ -56,8 +56,8 @@ If an ACL hides one of these counts or a worker, the queue has `unreadable` in -
 
 ]] .. scrape.DETAILS .. [[
 
-It needs permission to read the oldest item. A PATH that does not exist is an error, and one without
-children is an empty queue.]],
+--prometheus needs permission to read the oldest item. With it, a PATH that does not exist is an error,
+and one without children is an empty queue.]],
 
   run = function(sh, args)
     return ((sh.json or args.prometheus) and run_json or args.long and run_long or run_text)(sh, args)

@@ -1,4 +1,6 @@
 --- `--prometheus`: runs a listing, and prints its records as the metrics of gauges.lua.
+---
+--- The listing gets a shell of its own, as in view.lua, which collects the records and notices a PATH without any.
 local gauges = require "zklua.cli.verbs.held.gauges"
 local prometheus = require "zklua.session.prometheus"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -53,7 +55,7 @@ end
 function M.run(sh, listing, words, list)
   local of, records, searched, count = gauges[listing], {}, {}, 0
   for _, word in ipairs(words[1] and words or { "." }) do
-    searched[sh:path(word)] = { {} }
+    searched[sh:path(word)] = { {} } -- one empty record, for the two gauges of the search itself
   end
   local here = setmetatable({ json = true }, { __index = sh })
   function here.emit(_, record)
@@ -71,10 +73,11 @@ function M.run(sh, listing, words, list)
       local before = count
       local ok, message, code = visit(client, path)
       if ok and count == before and searched[path] and path ~= "/" then
-        ok, message, code = of.empty(client, path)
-        records[path] = ok and { [""] = ok } or nil
+        local record
+        record, message, code = of.empty(client, path)
+        ok, records[path] = record ~= nil or nil, record and { [""] = record } or nil
       end
-      return ok ~= nil or nil, message, code
+      return ok, message, code
     end)
   end
   local ok, message, code = list(here, sh.args)

@@ -24,17 +24,18 @@ return {
 tasks            list all task pools
 tasks -l /work   show the individual tasks
 
-To requeue a failed task, run `zklua task retry PATH NAME`.
+-l and --prometheus also list the pools that have no worker and no waiting task, so failed tasks are
+never hidden. To requeue a failed task, run `zklua task retry PATH NAME`.
 
 In --json, `busy` counts the workers that run a task, and `ready_since` is when the waiting task
 with the lowest sequence number was submitted or retried.
 
 ]] .. scrape.DETAILS .. [[
 
-It also lists the pools that have no worker and no waiting task. A PATH that does not exist is an error.]],
+With --prometheus, a PATH that does not exist is an error.]],
 
   run = function(sh, args)
-    return (args.prometheus and list_all or list)(sh, args)
+    return ((args.prometheus or args.long) and list_all or list)(sh, args)
   end,
 
   text = function(thing, _, sh)
