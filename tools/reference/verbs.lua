@@ -40,7 +40,7 @@ If an option is repeated, its last value is used, unless the values accumulate, 
 ]],
   [[
 The commands that take `-- COMMAND` reject `--dry-run` as a usage error, even if COMMAND is omitted: `watch`, `lock`,
-`semaphore`, `elect`, `once`, `member`, `register` and `queue`. Of the actions of `task`, only `work` does.
+`semaphore`, `elect`, `once`, `member`, `register`, `queue` and `task`.
 ]],
   [[
 Commands that only read, except `dump`, run as usual with `--dry-run`. `cd`, `addauth`, `addWatch`, `removewatches`,

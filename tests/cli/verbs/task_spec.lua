@@ -84,9 +84,8 @@ describe("jobs from a shell #once", function()
       run(1, "task retry /p k-0000000000 k-0000000001")
       run(1, "task remove /p k-0000000000 other")
       run(1, "--readonly task remove /p k-0000000000")
-      assert.matches("would retry k%-0+ ", select(2, run(0, "task retry --dry-run --all /p")))
-      for _, line in ipairs({ "remove --dry-run /p k-0000000000", "retry /p --", "remove /p --", "submit /p k --",
-        "submit --dry-run /p k x" }) do
+      run(64, "task retry --dry-run --all /p")
+      for _, line in ipairs({ "retry /p --", "remove /p --", "submit /p k --" }) do
         assert.equal("", (run(0, "task " .. line)))
       end
       assert.equal("failed 1, waiting 0", states())

@@ -483,7 +483,7 @@ function Shell:run(words)
     return nil, problem, code
   elseif self.readonly and verbs.writes(verb, args) then
     return nil, ("%s is a write command, which --readonly does not allow"):format(name), "READONLY"
-  elseif (args.command or verb.command and not verb.has_dry_run) and (self.dry_run or args.dry_run) then
+  elseif verb.command and (self.dry_run or args.dry_run) then
     return nil, ("%s does not support --dry-run: its effects cannot be predicted"):format(name), "USAGE"
   end
   if no_effect.remove_defaults(self, verb, args, args.is_zkcli_syntax and {} or { unpack(words, 2) }) then

@@ -22,7 +22,6 @@
 ---   command_only  optional: as `only` below, for those words
 ---   command_is_data  optional: function(args), true where those words are appended to `args.data` instead; then
 ---              `args.is_verbatim` is true, even without any
----   has_dry_run  true: despite `command`, --dry-run is supported when there are no such words
 ---   status     optional: function(words) that gives { CODE = exit status } where it is another than
 ---              status.lua has
 ---   words      optional: function(words, verb) that gives back what an old way of writing means

@@ -71,7 +71,7 @@ return function(client, worker, job, handler, slot, refund)
         .. "raise the limits of the process"):format(job.name, why))
     end
     return nil, why, true
-  elseif worker.on_start_failure and why:find(": " .. reasons.NOT_STARTED, 1, true) then
+  elseif worker.on_start_failure and results[4] and why:find(": " .. reasons.NOT_STARTED, 1, true) then
     worker.on_start_failure(results[4])
     return nil, why, true
   elseif not task:interrupted() then

@@ -33,8 +33,8 @@ local function submit(sh, tasks, args)
   if not args.is_verbatim then
     data, message, code = input.data(sh, data or "-", args.path)
   end
-  if not data or sh:only_says(("submit a task of kind %s to %s"):format(args.name, args.path)) then
-    return data and true, message, code
+  if not data then
+    return nil, message, code
   end
   args.name, message, code = tasks:submit(args.name, data, { repeatable = true })
   if not args.name then
@@ -64,11 +64,9 @@ local function change(sh, tasks, args)
     end
   end
   local names = sorted_keys(chosen)
-  local what = ("%s %s in pool %s"):format(action, names[1] and table.concat(names, ", ") or "no task", args.path)
-  if sh:only_says(what, not names[1]) then
-    return true
-  elseif action == "remove" then
-    message, code = select(2, actions.confirm(sh, what))
+  if action == "remove" then
+    message, code = select(2, actions.confirm(sh, ("remove %s in pool %s")
+      :format(table.concat(names, ", "), args.path)))
   end
   for _, name in ipairs(code and {} or names) do
     local ok, why, reason = tasks[action](tasks, name)
@@ -162,7 +160,6 @@ return {
     return ACTIONS[args.action] == change
   end,
   confirms = removes,
-  has_dry_run = true,
   arguments = {
     { "ACTION", ACTION_NAMES }, { "PATH", "the pool's path; it need not exist" },
     { "NAME?", "submit, work: the KIND of task; otherwise a task's name" },
