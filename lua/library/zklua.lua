@@ -4232,10 +4232,13 @@ local Election = {}
 --- `step_down(term)` runs after each call of `fn`, however it has ended: by a return, an error, LOST, an appointment,
 --- `election:resign` or SIGTERM. It is shielded as in `zk.shield`, so its waits and commands work, and it has no time
 --- limit. While the session lives, no successor starts until it returns, unless another client deletes the leader's
---- node. To finish before the session can expire in an outage, set `grace`. `term:release()` runs it first.
+--- node. To finish before the session can expire in an outage, set `grace`. `term:release()` runs it first, and
+--- `c:close()` first resigns and waits for it.
 ---
 --- If `step_down` raises an error, or returns nil and a message, the term ends, and `campaign` raises that error. So
 --- retry in it what must succeed. If `fn` has raised an error too, that one is raised, and the other is logged.
+--- As in `fn`, an error that comes from an outage is only logged, and the client stays a candidate. So demote your
+--- service before you write to ZooKeeper.
 ---
 --- It does not run if the process is killed or calls `os.exit`. An nginx worker that exits waits only 3 s for it.
 ---
@@ -4245,8 +4248,8 @@ local Election = {}
 --- other tasks. It waits for those that lead with a `step_down` without a limit, and for the rest for 5 s, or for their
 --- `grace` if that is longer.
 ---
---- After the signal, code outside `step_down` that blocks for 0.2 s raises the error "interrupted". A running
---- `os.execute` finishes first.
+--- After the signal, code that blocks for 0.2 s raises the error "interrupted", except while a `step_down` runs. A
+--- running `os.execute` finishes first.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
 ---@param options zklua.CampaignOptions|nil  may also precede `fn`
 ---@return true|nil ok  true on success

@@ -47,6 +47,7 @@ static int strikes, errors_due;
 /* The calls that have begun since the last such error, and have not returned. They are handlers of
  * that error, such as __close, so the further errors wait for them. */
 static int handler_calls;
+static bool is_spared;
 static unsigned resumes; /* by the main thread */
 
 static long long now_ms(void)
@@ -54,15 +55,6 @@ static long long now_ms(void)
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     return (long long)time.tv_sec * 1000 + time.tv_nsec / 1000000;
-}
-
-/* How often zkl_interrupt_spare has spared the coroutine. The registry has that by its address. */
-static lua_Integer spare_depth(lua_State *L)
-{
-    lua_rawgetp(L, LUA_REGISTRYINDEX, L);
-    lua_Integer depth = lua_tointeger(L, -1);
-    lua_pop(L, 1);
-    return depth;
 }
 
 static void hook(lua_State *L, lua_Debug *where)
@@ -76,7 +68,7 @@ static void hook(lua_State *L, lua_Debug *where)
         if (lua_gethookcount(L) == 1) lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
         return;
     }
-    if (spare_depth(L) > 0) {
+    if (is_spared) {
         errors_due = 0;
         zkl_interrupt_turned();
         return;
@@ -277,14 +269,9 @@ unsigned zkl_interrupt_resumes(void)
     return resumes;
 }
 
-void zkl_interrupt_spare(lua_State *L, bool is_spared)
+void zkl_interrupt_spare(bool spare)
 {
-    lua_Integer depth = spare_depth(L) + (is_spared ? 1 : -1);
-    if (depth > 0)
-        lua_pushinteger(L, depth);
-    else
-        lua_pushnil(L);
-    lua_rawsetp(L, LUA_REGISTRYINDEX, L);
+    is_spared = spare;
     zkl_interrupt_turned();
 }
 

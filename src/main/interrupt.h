@@ -51,8 +51,8 @@ bool zkl_interrupt_settle(void);
  * slow calls, which execute too few instructions to be noticed otherwise. */
 void zkl_interrupt_begin(long long limit_ms);
 
-/* Sets whether the coroutine `L` may block for any time. Calls nest. */
-void zkl_interrupt_spare(lua_State *L, bool is_spared);
+/* Sets whether Lua code may block for any time, even after a signal. */
+void zkl_interrupt_spare(bool spare);
 
 /* The loop turns: nothing needs to be interrupted for the next moment. */
 void zkl_interrupt_turned(void);

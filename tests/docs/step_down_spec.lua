@@ -27,22 +27,30 @@ describe("the election guide's step-down code #once", function()
 
   it("logs once for each term that the term's own function can no longer run commands", function()
     local demotion = 'print("primary") term:sleep(math.huge) zk.run({ "echo", "late" }) zk.run({ "echo", "late" })'
-    local output = output_of(example:gsub("set_role%(\"primary.-huge%)", demotion))
+    local output = output_of(example:gsub("assert%(set_role%(\"primary.-huge%)", demotion))
     assert.matches("^primary\nreplica\nprimary\nreplica\n[^\n]*zk.run did not start echo: LOST: [^\n]*appointed[^\n]*\n"
       .. "[^\n]*zk.run did not start echo: CANCELLED[^\n]*step_down\n$", output)
   end)
 
-  for where, start in pairs({ ["the main task"] = "lead()", ["another task"] = "zk.spawn(lead) zk.sleep(60)" }) do
+  for where, start in pairs({ ["the main task"] = "lead()",
+    ["another task"] = "zk.spawn(lead) zk.sleep(60)",
+    ["a task that has begun it"] = "zk.spawn(lead) zk.sleep(60) e:resign() zk.shield(zk.sleep, 0.5)" }) do
     it(("may block and outlast the limits after SIGTERM in %s #heavy"):format(where), function()
       local leader = program.start({ program.zklua(), "-e", [[
         local zk = require "zklua"
+        local e = assert(zk.connect()):election("/e")
         local function lead()
-          assert(zk.connect()):election("/e"):campaign(function(term) print("leading") term:sleep(60) end, {
+          e:campaign(function(term) print("leading") term:sleep(60) end, {
             step_down = function()
-              os.execute("sleep 0.3")
-              for _ = 1, 1e7 do end
-              assert(zk.run({ "sleep", "5" }))
-              print("demoted")
+              zk.group(function(group)
+                group:spawn(function()
+                  print("demoting")
+                  os.execute("sleep 0.3")
+                  for _ = 1, 1e7 do end
+                  assert(zk.run({ "sleep", "5" }))
+                  print("demoted")
+                end)
+              end)
             end })
         end ]] .. start }, { env = { ZKLUA_SERVER = us:connect_string() } })
       finally(function() leader:kill("sigkill") end)
@@ -51,7 +59,7 @@ describe("the election guide's step-down code #once", function()
       local signalled = us.zk.now()
       assert(us:client():election("/e"):latch())
       assert.is_true(us.zk.now() - signalled >= 5)
-      assert.equal("leading\ndemoted\n", leader:finish().stdout)
+      assert.equal("leading\ndemoting\ndemoted\n", leader:finish().stdout)
     end)
   end
 end)

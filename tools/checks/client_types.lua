@@ -92,8 +92,9 @@ function Client:names_below(path, options) end
 ---@field tasks table<any, zklua.Task>  by coroutine or visitor
 ---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
 ---@field drains zklua.Drains|nil
----@field spare fun(is_spared: boolean)  whether the running coroutine may block after a signal
----@field drain_period number|nil  of `zklua register`
+---@field waits_for_children (fun(): boolean)|nil
+---@field spare fun(change: integer)  counts the running `step_down` functions
+---@field drain_period number|nil  of `zklua register` and `zklua task work`
 local Runtime = {}
 
 ---@return number
@@ -206,6 +207,7 @@ function Runtime.warn_now(runtime, message) end
 
 --- session/connection.lua
 ---@class zklua.Connection
+---@field step_downs table|nil  see recipes/election/step_down.lua
 ---@field runtime zklua.Runtime
 ---@field session zklua.Session  replaced after an expiry
 ---@field options zklua.ConnectionOptions
@@ -439,6 +441,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field has_waited boolean|nil  of a request
 ---@field takes_jobs boolean|nil  it, or a task of its groups, has taken from a channel
 ---@field cancelled_at number|nil  by an exiting nginx worker
+---@field is_stepping_down boolean|nil  it runs a `step_down`
 ---@field refused integer  waits in a row that have failed at once
 ---@field step_down_of zklua.Held|nil  the term whose `step_down` it has yet to finish
 local Task = {}

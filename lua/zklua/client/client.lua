@@ -336,16 +336,30 @@ function Client:on(event, fn)
   return self.connection:on(event, fn)
 end
 
+-- Lets each leading campaign run its `step_down`, since the end of the session starts a successor.
+---@param client zklua.Client
+---@param timeout number|nil
+---@return true
+local function close(client, timeout)
+  local connection = client.connection
+  if connection.step_downs and client.runtime:can_wait() then
+    for step_down in connection.step_downs:each() do
+      step_down()
+    end
+  end
+  return connection:close(timeout)
+end
+
 --- Ends the session, for all views; true. One that is the host's, which others use, lasts.
 function Client:close(timeout)
   if timeout ~= nil then
     check.value(timeout, "seconds", "timeout")
   end
-  return self.connection.is_hosts or self.connection:close(timeout)
+  return self.connection.is_hosts or close(self, timeout)
 end
 
 function Client:__close()
-  self.connection:close()
+  close(self)
 end
 
 function Client:__tostring()

@@ -114,6 +114,9 @@ function Election:campaign(fn, options)
   local run = options.step_down and with_step_down or running.run
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
+    local function resign()
+      scope:cancel("CANCELLED: resigned from " .. self._seats.path .. ", because the client is closing", "CANCELLED")
+    end
     local has_led = false
     while true do
       local term, message, code = stand(self, client:never())
@@ -123,7 +126,7 @@ function Election:campaign(fn, options)
           return outage.call(term, function()
             return serve(self, term, fn)
           end, "the leader steps down and stays a candidate")
-        end, options.step_down)
+        end, options.step_down, resign)
         local has_returned = results[2]
         local resigned = has_returned and tasks.passed_on(scope.message, unpack(results, 2, 4))
         if resigned then

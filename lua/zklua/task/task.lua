@@ -402,6 +402,17 @@ end
 local Group = {}
 Group.__index = Group
 
+--- Returns whether `task` is `owner`, or belongs to one of its groups at any depth.
+---@param task zklua.Task|nil
+---@param owner zklua.Task|nil
+---@return boolean
+function M.is_within(task, owner)
+  while task and task ~= owner do
+    task = task.group and task.group.owner.root
+  end
+  return task ~= nil
+end
+
 local function cancel_group(group, message, code)
   group.cancelled = group.cancelled or { message, code }
   for _, task in ipairs(in_order(group.tasks)) do

@@ -49,17 +49,21 @@ for _, mode in ipairs({ "dynamic", "static" }) do
       ["an error"] = function() error("broken") end,
       ["a release"] = function(term) term:release() end,
       ["a release in another task"] = function(term) zk.spawn(term.release, term) zk.sleep(0.01) end,
+      ["c:close"] = function(_, _, c) c:close() end,
+      ["c:close in another task"] = function(term, _, c) zk.spawn(c.close, c) term:sleep(60) end,
+      ["c:close in a group"] = function(_, _, c) zk.group(function(group) group:spawn(c.close, c) end) end,
       ["a resignation"] = function(term, own) own:resign() term:sleep(60) end,
       ["a loop that ignores its cancellation"] = function(_, own) own:resign() while true do zk.sleep(1) end end,
     }) do
       it("runs step_down once, and before the successor, after " .. ending, function()
-        local a, events, heir = election(us:client(), "a"), {}, nil
+        local c = us:client()
+        local a, events, heir = election(c, "a"), {}, nil
         pcall(a.campaign, a, function(term)
           heir = zk.spawn(function()
             assert(election(us:client(), "b"):latch())
             events[#events + 1] = "successor"
           end)
-          finish(term, a)
+          finish(term, a, c)
         end, { step_down = function(term)
           assert(zk.sleep(0.1))
           assert(term:set("/last-words", "", { create = true }))
@@ -78,7 +82,10 @@ for _, mode in ipairs({ "dynamic", "static" }) do
           term:sleep(60)
         end
         return "done"
-      end, { step_down = function() count = assert(zk.sleep(0.01)) and count + 1 end }) })
+      end, { step_down = function(term)
+        count = assert(zk.sleep(0.01)) and count + 1
+        assert(term:set("/last-words", "", { create = true })) -- fails after the lost term
+      end }) })
       assert.equal(2, count)
     end)
 

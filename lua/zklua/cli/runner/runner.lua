@@ -156,9 +156,14 @@ local function new_run(host, plan, auth)
       return self:explain(failure)
     end,
   })
-  self.runtime.typed, self.runtime.spare = plan.code, host.spare
+  self.runtime.typed = plan.code
+  local step_downs = 0 -- that are running; they may block for any time, in any coroutine
+  self.runtime.spare = function(change)
+    step_downs = step_downs + change
+    host.spare(step_downs > 0)
+  end
   self.runtime.lets_spin = function(task) -- a loop that blocks is interrupted: see src/main/interrupt.h
-    return self.is_ending or host.signal() or plan.action == "console" and task.name == "line"
+    return step_downs == 0 and (self.is_ending or host.signal() or plan.action == "console" and task.name == "line")
   end
   self.runtime.scheduler.sigterm = function(on_signal)
     return require("zklua.cli.runner.sigterm")(host, self.runtime.scheduler, on_signal)

@@ -1,22 +1,31 @@
---- The `step_down` function of a campaign. It runs as the first part of the term's release, so the leader's node stays
---- until it returns.
+--- The `step_down` function of a campaign. It runs as the first part of the term's release, which this file replaces,
+--- so the leader's node stays until it returns.
 ---
---- From the start of the term until then, the task has the field `step_down_of`, and a program that exits waits for
---- it: see cli/runner/runner.lua and nginx/step_down.lua.
+--- From the start of the term until then, `c:close` waits for it. So does a program that exits, by the task's field
+--- `step_down_of`: see cli/runner/runner.lua and nginx/step_down.lua.
 local flags = require "zklua.task.flag"
+local handlers = require "zklua.base.handlers"
+local outage = require "zklua.contender.held.outage_errors"
 local returned = require "zklua.base.callback_results"
 local running = require "zklua.contender.held.running"
+local tasks = require "zklua.task.task"
 
--- Calls fn(term) so that neither a cancellation nor a signal interrupts it. Raises the failure that it returns.
+-- Calls fn(term) so that no cancellation or signal interrupts it or its groups. Returns what pcall does.
 ---@param runtime zklua.Runtime
 ---@param fn fun(term: zklua.Held): ...
 ---@param term zklua.Held
+---@return boolean ok, any failure
 local function call_shielded(runtime, fn, term)
   local task = assert(runtime:current())
   task.refused = 0 -- the term's function may have reached the limit of failed waits
-  runtime:shield(function()
-    returned.raise_failure(runtime:with_rollback(fn)(term))
-  end)
+  task.is_stepping_down = true
+  runtime.spare(1)
+  local ok, failure = pcall(runtime.shield, runtime, outage.call, term, function()
+    returned.raise_failure(fn(term))
+  end, "step_down has stopped early")
+  runtime.spare(-1)
+  task.is_stepping_down = nil
+  return ok, failure
 end
 
 --- As `running.run`, with `step_down(term)` before the release if `fn` has started. Raises the errors of both.
@@ -24,32 +33,47 @@ end
 ---@param grace zklua.Grace
 ---@param fn fun(): ...
 ---@param step_down fun(term: zklua.Held): ...
+---@param resign fun()  ends the campaign
 ---@return table results, string|nil reason
-return function(term, grace, fn, step_down)
-  local runtime = term._client.runtime
+return function(term, grace, fn, step_down, resign)
+  local runtime, connection = term._client.runtime, term._client.connection
   local task, finished = assert(runtime:current()), flags.new(runtime)
   local outer, release = task.step_down_of, term.release
   local caller, has_succeeded, failure = nil, true, nil
-  local function step_down_and_release()
+  -- Runs step_down, or waits for it. Its caller and that task's groups cannot wait for it.
+  local function finish()
     if not caller then
       caller = runtime:current()
-      runtime.spare(true)
-      has_succeeded, failure = pcall(call_shielded, runtime, step_down, term)
-      runtime.spare(false)
+      has_succeeded, failure = call_shielded(runtime, step_down, term)
       finished:set()
-    elseif caller ~= runtime:current() then -- the program has called `release` in another task
+    elseif not tasks.is_within(runtime:current(), caller) then
       runtime:shield(finished.wait, finished)
     end
-    return release(term)
   end
+  local off, off_gone ---@type fun()|nil, fun()|nil
   local ok, results, reason = pcall(running.run, term, grace, function()
     task.step_down_of = term
-    rawset(term, "release", step_down_and_release)
+    rawset(term, "release", function()
+      finish()
+      return release(term)
+    end)
+    connection.step_downs = connection.step_downs or handlers.new()
+    off = connection.step_downs:add(function()
+      resign()
+      if caller or tasks.is_within(runtime:current(), task) then
+        return finish()
+      end
+      runtime:shield(finished.wait, finished)
+    end)
+    off_gone = runtime:if_gone(off) -- nginx may end the task's coroutine, and with it the term
     return fn()
   end)
   task.step_down_of = outer
+  for _, remove in ipairs({ off, off_gone }) do
+    remove()
+  end
   if not (ok or has_succeeded) then
-    term._client.connection:log("error", ("%s: step_down has failed: %s"):format(term:_name(), tostring(failure)))
+    connection:log("error", ("%s: step_down has failed: %s"):format(term:_name(), tostring(failure)))
   end
   if not (ok and has_succeeded) then
     error(ok and failure or results, 0)
