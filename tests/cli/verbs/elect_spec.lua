@@ -130,6 +130,20 @@ describe("elect and elections --appoint, as processes #once", function()
       assert.matches("start b, $", logged())
     end)
 
+    it("still terminates a failing service after another candidate was appointed", function()
+      local a = checked("/appointed", '[ ! -e "$LOG.sick" ]', [[trap 'trap - TERM' TERM; echo leading
+        while :; do sleep 0.02; done]], "--fall", "15")
+      finally(function() os.remove(log .. ".sick") end)
+      a:says("leading")
+      a:says("health check passed", "stderr")
+      local b = candidate("/appointed", "--id", "b")
+      await_listing("/appointed", "1 waiting: b")
+      assert(io.open(log .. ".sick", "w")):close()
+      a:says("health check failed", "stderr")
+      assert.equal(0, run("elections", "--appoint", "b", "/appointed").code)
+      b:says("leading")
+    end)
+
     it("ignores the failures of a slow start, and a failure between passes", function()
       local a = checked("/slow", [[echo >> "$LOG"; n=$(wc -l < "$LOG"); [ $n -gt 6 ] && [ $n -ne 8 ] && [ $n -ne 9 ] ]],
         [[until [ $(wc -l < "$0") -gt 11 ]; do sleep 0.02; done]])

@@ -4,6 +4,8 @@ local hold = require "zklua.cli.verbs.hold.run"
 
 local KILL, TERM, CONT = 9, 15, 18
 
+local STOP_PERIOD = 300 -- seconds, at least, for a command that was asked to exit
+
 local M = {}
 
 ---@class zklua.LeaderChecks
@@ -22,7 +24,7 @@ function M.new(sh, command, term, settings)
   local function log(text)
     sh:note(("election %s: %s"):format(sh:path(sh.args.path), text))
   end
-  local function is_over()
+  local function is_stopping()
     return select(3, command.asked()) or term.asked:is_set() or term.lost:is_set()
   end
   local function terminate()
@@ -37,8 +39,13 @@ function M.new(sh, command, term, settings)
     task:cancel()
   end
   function self.start()
-    task = runtime:daemon(health_monitor, runtime, settings,
-      { log = log, on_change = terminate, reap = command.reap, is_over = is_over })
+    task = runtime:daemon(function()
+      health_monitor(runtime, settings, { log = log, on_change = terminate, reap = command.reap,
+        is_stopping = is_stopping })
+      if runtime:sleep(math.max(STOP_PERIOD, settings.start_period or 0)) then
+        terminate()
+      end
+    end)
   end
   function self.stop()
     task:cancel()
