@@ -124,12 +124,13 @@ groups:
           summary: "The queue {{ $labels.path }} has {{ $value }} ready items and no worker."
           description: Start a worker.
       - alert: ZkluaTasksWithoutWorkers
-        expr: zklua_tasks_ready_items > 0 and zklua_tasks_busy_workers + zklua_tasks_idle_workers == 0 unless resets(zklua_tasks_oldest_ready_age_seconds[5m]) > 0
+        # An idle worker does not count, since it may handle other kinds.
+        expr: zklua_tasks_ready_items > 0 and zklua_tasks_busy_workers == 0 unless resets(zklua_tasks_oldest_ready_age_seconds[5m]) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The pool {{ $labels.path }} has {{ $value }} waiting tasks and no worker."
-          description: Start a worker.
+          summary: "The pool {{ $labels.path }} has {{ $value }} waiting tasks that no worker takes."
+          description: Run `zklua tasks -l PATH` to see their kinds, and start a worker for those.
       - alert: ZkluaJobOverdue
         # A quarter of the period is left for catching up. A success counts only when its run has ended, so the rule
         # also allows for the last run, and for a next one that takes twice as long.
