@@ -28,15 +28,13 @@ local function agent(host)
     if not value or stat.mzxid == seen then return false end
     return value, stat.mzxid, canary == host and name_of_trial(stat) or "version " .. stat.version
   end
-  local function apply(value)
-    if value == applied then return true end
-    return zk.run(command, { stdin = value, stdout = "inherit", timeout = timeout })
-  end
   while true do
     local value, mzxid, name = assert(c:wait_until(next_value))
-    local ok, problem = apply(value)
+    local ok, problem = value == applied, nil
+    if not ok then ok, problem = zk.run(command, { stdin = value, stdout = "inherit", timeout = timeout }) end
     seen, applied = mzxid, ok and value -- a failed CMD may have applied a part, so the next value always runs
     assert(c:retry(math.huge, member.set, member, name .. (ok and " applied" or " failed: " .. problem)))
+    if not ok then io.stderr:write(("%s of %s failed: %s\n"):format(name, path, problem)) end
     if not ok and not c:wait_until(10, next_value) then seen = nil end -- try again after 10 s
   end
 end
@@ -44,7 +42,8 @@ end
 -- The trial node is ephemeral, so it is both the lock and the rollback: whenever this session ends without
 -- the commit, the canary returns to the value of PATH. Returns the commit's results, or nil and the reason.
 local function roll_out(value)
-  local _, before = assert(c:get(path)) -- without a value, there would be nothing to roll back to
+  local before, why = c:exists(path)
+  if not before then return nil, before == nil and why or "create it with the current value" end
   local canary = (c:children(hosts) or {})[1]
   if not canary then return nil, "found no agent in " .. hosts end
   local created, stat, code = c:create(trial, canary .. "\n" .. value, { ephemeral = true })
@@ -55,7 +54,7 @@ local function roll_out(value)
     if not data then return "its agent has stopped" end
     return data:find("^" .. name .. " ") and data
   end)
-  if report ~= name .. " applied" then return nil, canary .. " is rolled back: " .. (report or problem) end
+  if report ~= name .. " applied" then return nil, canary .. " returns to the old value: " .. (report or problem) end
   return c:transaction():set(path, value, { version = before.version }):delete(trial):commit()
 end
 
