@@ -2,6 +2,7 @@
 #define _POSIX_C_SOURCE 200809L
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -129,8 +130,18 @@ static int guard_stop(lua_State *L)
 {
     struct guard *guard = live_guard(L);
     if (guard == NULL) return 0;
+    if (lua_toboolean(L, 2)) guard->handle.run->kill_after_ms = INT32_MAX; /* 24 days */
     guard->handle.run->must_stop = true;
     zkl_run_wake(guard->handle.control);
+    return 0;
+}
+
+static int guard_signal(lua_State *L)
+{
+    struct guard *guard = live_guard(L);
+    int signal = (int)luaL_checkinteger(L, 2);
+    pid_t child = guard != NULL && guard->handle.run->status == -1 ? guard->handle.run->child : 0;
+    if (child > 0) kill(child, signal);
     return 0;
 }
 
@@ -196,9 +207,13 @@ static int guard_close(lua_State *L)
 void zkl_register_guard(lua_State *L)
 {
     static const luaL_Reg methods[] = {
-        { "set_leases", guard_set_leases }, { "stop", guard_stop },
-        { "complete", guard_complete },     { "state", guard_state },
-        { "close", guard_close },           { NULL, NULL },
+        { "set_leases", guard_set_leases },
+        { "stop", guard_stop },
+        { "complete", guard_complete },
+        { "state", guard_state },
+        { "close", guard_close },
+        { "signal", guard_signal },
+        { NULL, NULL },
     };
     zkl_new_class(L, class, guard_close, methods);
     /* Before luv is loaded: after a fork, libuv aborts if its loop has one of these descriptors. */

@@ -134,12 +134,13 @@ local function run(scheduler, argv, options, done)
   end
   local state, pipes, polls, readers, unread = {}, {}, {}, {}, 0
   local is_stopped, is_done = false, false
+  scheduler._guards[guard] = true
 
   local function finish()
     if is_done then
       return
     end
-    is_done = true
+    is_done, scheduler._guards[guard] = true, nil
     local result = { code = state.code, signal = state.signal }
     for name, read in pairs(readers) do
       local cut
@@ -171,9 +172,9 @@ local function run(scheduler, argv, options, done)
     end
   end
 
-  local function stop()
+  local function stop(waits)
     is_stopped = true
-    guard:stop()
+    guard:stop(waits)
     advance()
   end
 
@@ -219,8 +220,17 @@ end
 --- Adds `run_process` to a uv scheduler. task/child.lua has its contract.
 function M.attach(scheduler)
   scheduler._inputs = { count = 0, must_undo = false }
+  scheduler._guards = {}
   function scheduler.run_process(argv, options, done)
     return run(scheduler, argv, options, done)
+  end
+
+  --- Sends a signal to each running child, but not to its descendants.
+  ---@param signal integer
+  function scheduler.signal_children(signal)
+    for guard in pairs(scheduler._guards) do
+      guard:signal(signal)
+    end
   end
 
   --- Whether this host certainly has no process with that id.

@@ -3,6 +3,7 @@
 --- `scheduler.run_process(argv, options, done)` returns a process, or nil, message, CODE. It calls back only later.
 --- * `options` has stdin, env, cwd, limit, capture_stdout, capture_stderr, and the fields below.
 --- * `process.stop()` sends SIGTERM to the child and its descendants, and SIGKILL `options.kill_after` seconds later.
+---   `process.stop(true)` leaves SIGKILL to the leases.
 --- * `options.leases` is a list of zklua.core.ChildLease, and `process.set_leases(list)` gives their new values. At a
 ---   lease's margins the processes get those signals even if the program is paused, and `options.on_lapse(index)` is
 ---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
@@ -166,9 +167,9 @@ local function start(runtime, task, argv, options, shares_grace)
 end
 
 -- Stops the child and its descendants, and waits until they are gone; nothing reaches the caller meanwhile.
-local function stop(task, child)
+local function stop(task, child, waits)
   tasks.enter(tasks.scope(task, { barrier = true }), function()
-    child.stop()
+    child.stop(waits)
     while not child.result do
       task:park(nil)
     end
@@ -193,8 +194,8 @@ local function warn_of_refusal(task, program, message)
   local lease = task:leases()[1]
   if lease and not lease.has_refused then
     lease.has_refused = true
-    lease.session.connection:log("warning", ("zk.run did not start %s: %s; run cleanup commands in zk.shield, or in "
-      .. "campaign's step_down"):format(escape.line(program), message))
+    lease.session.connection:log("warning", ("zk.run did not start %s: %s; if it is a cleanup command, run it in "
+      .. "zk.shield, or in a campaign's step_down"):format(escape.line(program), message))
   end
 end
 
@@ -234,7 +235,7 @@ local function run(runtime, argv, options, shares_grace)
       message = ("TIMEOUT: %s did not exit within %g s (run)"):format(argv[1], options.timeout)
     end
     if code then
-      stop(task, child)
+      stop(task, child, code == "CANCELLED" and runtime.waits_for_children and runtime.waits_for_children())
       return nil, message, code
     end
     task:park(deadline)

@@ -74,6 +74,9 @@ return function(client, worker, job, handler, slot, refund)
   elseif worker.on_start_failure and results[4] and why:find(": " .. reasons.NOT_STARTED, 1, true) then
     worker.on_start_failure(results[4])
     return nil, why, true
+  elseif type(handler) == "table" and results[4] == "CANCELLED" and not task:interrupted() then
+    connection:log("warning", ("task %s will run again, because its command got SIGTERM too and may not have finished; "
+      .. "under systemd, set KillMode=mixed"):format(job.name))
   elseif not task:interrupted() then
     local told = ("task %s has failed: %s"):format(job.name, why)
     if ok then

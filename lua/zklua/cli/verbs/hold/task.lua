@@ -3,10 +3,12 @@ local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
 local ledger = require "zklua.recipes.tasks.ledger"
 local paths = require "zklua.base.path"
+local signals = require "zklua.cli.verbs.hold.task.signals"
 local sorted_keys = require "zklua.base.sorted_keys"
 local values = require "zklua.cli.display.values"
 
 local NOT_EXECUTABLE, NOT_FOUND = 126, 127
+local PAUSE = 1 -- seconds after a failed attempt, as in `queue take --all`; the worker runs nothing in its place
 
 ---@alias zklua.TaskAction fun(sh: zklua.Shell, tasks: zklua.Tasks, args: table): true|nil, string|nil, string|nil
 
@@ -18,7 +20,7 @@ local function result(sh, tasks, args)
     sh:emit({ name = name, result = text })
     return true
   elseif code == "TIMEOUT" and tasks._client:state() == "connected" then
-    return nil, args.quiet and "" or ("BUSY: task %s has not finished yet"):format(name), "BUSY"
+    return nil, args.quiet and args.action == "result" and "" or ("BUSY: task %s has not finished yet"):format(name), "BUSY"
   elseif code == "NONODE" then
     message = ("NONODE: pool %s has no task %q, or no longer has its result"):format(args.path, name)
   elseif args.action == "submit" and code ~= "EXHAUSTED" then -- the caller does not know the name yet
@@ -56,7 +58,8 @@ local function change(sh, tasks, args)
     return nil, message, code
   end
   local chosen = args.all and sets.Failed or {}
-  for _, name in ipairs(args.names) do
+  for _, word in ipairs(args.names) do
+    local name = paths.parent(word) == paths.child(args.path, "Tasks") and paths.name(word) or word -- as in ZKLUA_PATH
     chosen[name] = sets.Failed[name] or action == "remove" and (sets.Tasks[name] or sets.Status[name])
     if not chosen[name] then
       return nil, ("NONODE: pool %s has no %s %q, so nothing was changed; list its tasks with `tasks -l`")
@@ -90,9 +93,10 @@ local function work(sh, tasks, args)
     failure = code
     tasks:close()
   end
-  sh.runtime.drain_period = 1 -- the runner must not report a slow exit just as COMMAND gets SIGKILL
+  local stop_following = signals(sh.runtime, args.drain)
   local ok, message, code = tasks:work({ handlers = { [args.name] = args.command }, tasks = args.jobs or 1,
-    tries = args.tries, timeout = args.timeout, drain = args.drain })
+    tries = args.tries, timeout = args.timeout, drain = args.drain, pause = PAUSE })
+  stop_following()
   if failure then
     local why = failure == "ENOENT" and "command not found" or ("cannot be run (%s)"):format(failure)
     sh.root.status = failure == "ENOENT" and NOT_FOUND or NOT_EXECUTABLE
@@ -110,7 +114,7 @@ local ACTION_NAMES = "submit, result, retry, remove or work"
 local function read_arguments(args)
   local action, name = args.action, args.name
   if not ACTIONS[action] then
-    return ("unknown action %q: expected %s"):format(action, ACTION_NAMES)
+    return ("unknown action %q: expected %s; `tasks -l` lists the tasks"):format(action, ACTION_NAMES)
   elseif ACTIONS[action] == change then
     args.names = args.data
     args.names[#args.names + 1] = name
@@ -175,7 +179,7 @@ return {
     { "-w --wait TIME", "submit, result: wait at most TIME for the result, such as 30, 15m or 2h",
       only = scope("to `task submit` and `result`", { submit = true, result = true }), selects = removes },
     { "-n --nonblock", "result: do not wait", only = RESULT, selects = removes },
-    { "--quiet", "result: print no message if -n or -w finds the task unfinished", only = RESULT },
+    { "--quiet", "result: print no message if -n or -w finds the task unfinished" },
     { "-a --all", "retry: all failed tasks", only = scope("to `task retry`", { retry = true }), selects = removes },
     { "-j --jobs N", "work: run up to N tasks at once (default: 1)", range = hold.TRIES, only = WORK },
     { "-t --tries N", "work: a task fails after N failed attempts (default: 3)", range = hold.TRIES, only = WORK },
@@ -191,19 +195,23 @@ task retry --all /jobs                     resubmit all failed tasks
 task remove /jobs shout-0000000000         delete a task and its result, and stop its COMMAND
 
 COMMAND reads the task's data from standard input, and its standard output is the result: at most
-1 MB, without trailing newlines, as in $(...). Encode binary output, since it can end in such bytes.
-A text result is printed with one newline. The latest 1,000 or more results are kept. Unless COMMAND
-exits with 0, the task runs again after 5 s. It also does after a crash, so it may run twice.
+1 MB, without trailing newlines. As with $(...), a background process must redirect its output, or the
+job waits for it. Encode binary output, since it can end in a newline. A text result is printed with
+one newline. The latest 1,000 or more results are kept.
+
+Unless COMMAND exits with 0, the task runs again after a second. It also does after a crash, so it may
+run twice. Empty input and the attempts of a terminated run are handled as in `help queue`.
 
 COMMAND gets ZKLUA_TASK (the name), ZKLUA_PATH (the task's node), ZKLUA_ATTEMPT (from 1) and
 ZKLUA_TOKEN_DECIMAL. The KIND '*' makes a worker run tasks of all kinds.
 
-Signals, --drain and empty input are as in `help queue`, except that COMMAND gets SIGTERM after
-SIGINT or SIGHUP too, and SIGKILL 5 s later, and that a further or any other signal is like a crash.
+Signals: at SIGTERM, SIGINT or SIGHUP, each COMMAND and its descendants get SIGTERM, and zklua waits
+for them. With --drain, SIGTERM first lets them finish. A second signal, or SIGQUIT, kills zklua and
+them. SIGUSR1 and SIGUSR2 are passed on. Under systemd, set KillMode=mixed.
 
 Exit status: 75 if -n or -w finds the task unfinished, 76 if it has failed, and 1 for an unknown name,
 for which `retry` and `remove` change nothing. If `submit` gets no result, the task stays, and the
-message has its name. Other statuses are as in `help lock`; after 126 and 127, no attempt is counted.
+message has its name. Other statuses are as in `help lock`; if COMMAND cannot start, that is no attempt.
 On a `production` server, `remove` asks for confirmation, or requires --yes.]],
   status = hold.status,
   ---@param place integer
