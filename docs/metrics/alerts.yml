@@ -131,10 +131,17 @@ groups:
         annotations:
           summary: "The pool {{ $labels.path }} has {{ $value }} waiting tasks that no worker takes."
           description: Run `zklua tasks -l PATH` to see their kinds, and start a worker for those.
+      - alert: ZkluaBacklogStuck
+        expr: (zklua_queues_ready_items > 0 unless resets(zklua_queues_oldest_ready_age_seconds[5m]) > 0) or (zklua_tasks_ready_items > 0 unless resets(zklua_tasks_oldest_ready_age_seconds[5m]) > 0)
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "The oldest ready item of {{ $labels.path }} has not been taken for 6 hours."
+          description: Run `zklua queues -l PATH` or `zklua tasks -l PATH` to see what the workers hold. Give them a --timeout.
       - alert: ZkluaJobOverdue
         # A quarter of the period is left for catching up. A success counts only when its run has ended, so the rule
         # also allows for the last run, and for a next one that takes twice as long.
-        expr: max by (instance) (zklua_once_scrape_timestamp_seconds) - on (instance) group_right zklua_once_last_success_timestamp_seconds > 1.25 * (zklua_once_period_seconds > 0) + 3 * zklua_once_last_success_duration_seconds
+        expr: max by (instance) (zklua_once_scrape_timestamp_seconds) - on (instance) group_right zklua_once_last_success_timestamp_seconds > 1.25 * (zklua_once_period_seconds > 0) + 3 * zklua_once_last_success_duration_seconds or zklua_once_last_success_timestamp_seconds == 0
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -199,6 +199,13 @@ describe("--prometheus", function()
     end
   end)
 
+  it("reports a failure if the chroot does not exist #once", function()
+    for _, listing in ipairs({ { "queues" }, { "tasks" }, { "once", "--list" } }) do
+      local result = program.run({ program.zklua(), "-s", "memory:/typo", listing[1], "--prometheus", listing[2] })
+      assert.matches('scrape_success{path="/"} 0\n', result.stdout, 1, true)
+    end
+  end)
+
   it("reports a failure if it cannot connect #once", function()
     local result = program.run({ program.zklua(), "-s", "127.0.0.1:" .. ports.reserve(1)[1], "-timeout", "200",
       "queues", "--prometheus", "/q" })

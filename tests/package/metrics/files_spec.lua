@@ -106,9 +106,10 @@ local function assert_listing_alerts(page, minutes, expected, is_stale)
   for name, labels, value in page:gmatch("\n(zklua_[%w_]+){(.-)} (%S+)") do
     local has_backlog = name:find("oldest")
       and not page:find(("%s{%s} 0"):format(name:gsub("oldest.*", "ready_items"), labels), 1, true)
+    local is_time = name:find("timestamp") and value ~= "0" -- 0 means never
     local step = not is_stale and (has_backlog or name:find("scrape_timestamp")) and 60 or 0
     series[('%s{%s,instance="a"}'):format(name, labels)] = ("%.3f+%dx%d")
-      :format(name:find("timestamp") and value - start or tonumber(value), step, minutes) -- promtool starts in 1970
+      :format(is_time and value - start + 30 or tonumber(value), step, minutes) -- promtool starts in 1970
   end
   assert_alerts(60, series, minutes, expected)
 end
@@ -140,6 +141,7 @@ describe("the rules for --prometheus #once", function()
       end))
     end))
     assert_listing_alerts(page, 120, {})
+    assert_listing_alerts(page, 365, { "ZkluaBacklogStuck" })
     assert_listing_alerts(page, 20, { "ZkluaScrapeStale" }, true)
   end)
 
@@ -184,7 +186,7 @@ describe("the rules for --prometheus #once", function()
   end)
 
   it("fire for a job that has only failed, an election without a leader, and a failed search", function()
-    assert.is_nil(c:once("/job", { every = 86400 }):run(function() return nil, "broken" end))
+    assert.is_nil(c:once("/job"):run(function() return nil, "broken" end))
     assert_listing_alerts(listings(desk, "/leader"), 20, { "ZkluaJobOverdue", "ZkluaElectionWithoutLeader" })
     assert(c:set_acl("/job", { { scheme = "world", id = "anyone", perms = "a" } }))
     assert_listing_alerts(listings(desk, "/job"), 20, { "ZkluaScrapeFailed" })

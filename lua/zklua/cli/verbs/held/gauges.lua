@@ -43,6 +43,15 @@ local function if_leaf(record, suffixes)
   end
 end
 
+-- Returns whether a queue's workers are counted: nil if an ACL hides one, and false if they are too many to read.
+---@param queue table
+---@return boolean|nil
+local function has_workers(queue)
+  if queue.busy or not queue.unreadable then
+    return queue.busy ~= nil
+  end
+end
+
 -- Returns a count of a pool that is right only if the state of each task is known.
 ---@param pool table
 ---@param count integer|nil
@@ -62,8 +71,8 @@ return {
     { "dead_items", "Dead letters.", function(q) return q.dead end },
     { "oldest_ready_age_seconds", "Time since the oldest ready item was added or became due; 0 if there is none.",
       function(q) return age(q.ready, q.ready_since) end },
-    { "busy_workers", "Sessions that hold an item.", function(q) return q.busy end },
-    { "idle_workers", "Sessions that wait for an item and hold none.", function(q) return q.busy and #q.idle end },
+    { "busy_workers", "Sessions that hold an item.", function(q) return has_workers(q) and q.busy end },
+    { "idle_workers", "Sessions that wait for an item and hold none.", function(q) return has_workers(q) and #q.idle end },
   },
   tasks = {
     has = function(pool) return pool.states end,

@@ -114,7 +114,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 local function list_below(sh, client, path, shared)
   local found, message, code = search.find(client, path, jobs.KINDS, true, nil, shared)
-  if code == "NONODE" then
+  if code == "NONODE" and not sh.args.prometheus then
     sh:note(("no jobs found at %s, which does not exist"):format(path))
     return true
   elseif not found then
