@@ -54,7 +54,7 @@ local function roll_out(value)
     if not data then return "its agent has stopped" end
     return data:find("^" .. name .. " ") and data
   end)
-  if report ~= name .. " applied" then return nil, canary .. " returns to the old value: " .. (report or problem) end
+  if report ~= name .. " applied" then return nil, canary .. " must roll back: " .. (report or problem) end
   return c:transaction():set(path, value, { version = before.version }):delete(trial):commit()
 end
 

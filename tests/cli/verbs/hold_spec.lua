@@ -154,7 +154,7 @@ describe("a command under a lock #once", function()
     local known, wanted = file.read("src/main/supervisor/front.c"):match("verbs%[%] = (%b{})"), {}
     for _, group in ipairs(verbs.groups()) do
       for _, name in ipairs(group.names) do
-        if verbs.find(name).command then
+        if verbs.find(name).command and name ~= "task" then -- it runs its commands as zk.run does
           wanted[#wanted + 1] = ('"%s"'):format(name)
         end
       end

@@ -37,7 +37,7 @@ local CASES = {
 -- Of these every line has to parse, whatever is in it.
 local LINES = { "tree /", "find /", "grep x /", "du /", "count /", "pwd", "wait /a", "every 1s pwd",
   "cp /a /copy", "mirror /a /copy", "diff /a /b", "dump /a", "queue put /line x", "queue failed /line",
-  "queues", "locks", "elections", "tasks", "members", "services",
+  "task submit /pool kind x", "queues", "locks", "elections", "tasks", "members", "services",
   "once /job --status", "help", "help get", "printwatches" }
 
 -- What cannot be tried here, or has nothing to print but what others say.

@@ -17,7 +17,7 @@ local SAMPLES = {
   on_error = print, log = function() end, reply_max = 100000, request_max = "2M", parents_acl = true,
   watch = function() end, tasks = 2, tries = 2, pause = 0, repeatable = true, every = 60,
   check = tostring, file = "settings", author = "me", note = "why", by = "least", metadata = { zone = "a" }, keep = 60,
-  permits = 1, count = 1, follow_config = true, state = "ready",
+  step_down = function() end, permits = 1, count = 1, follow_config = true, state = "ready",
   encoding = "int32", block = 10, failover_delay = 2, max_block = 0, grace = 1, lease_renewal = "sync",
   backoff = 1, max_backoff = 2, drain = 1, isolate = 1, priority = 7, delay = 0.01, fallback = "web-1", force = true,
   replaces = { "0x1" }, weight = 2, settle = 0, handlers = { x = print }, results = 2, policy = print, balance = false,
