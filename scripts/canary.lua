@@ -30,7 +30,7 @@ local function agent(host)
   end
   while true do
     local value, mzxid, name = assert(c:wait_until(next_value))
-    local ok, problem = value == applied, nil
+    local ok, problem = value == applied, nil ---@type any, any
     if not ok then ok, problem = zk.run(command, { stdin = value, stdout = "inherit", timeout = timeout }) end
     seen, applied = mzxid, ok and value -- a failed CMD may have applied a part, so the next value always runs
     assert(c:retry(math.huge, member.set, member, name .. (ok and " applied" or " failed: " .. problem)))

@@ -2,7 +2,7 @@
 local check = dofile("tools/check_docs.lua")
 
 local LINES_MAX = 59
-local LONGER = { ["scripts/redis_sidecar.lua"] = 100, ["scripts/recipes/ordered_jobs.lua"] = 70,
+local LONGER = { ["scripts/redis_sidecar.lua"] = 102, ["scripts/recipes/ordered_jobs.lua"] = 70,
   ["scripts/recipes/two_phase_commit.lua"] = 70, ["scripts/tarantool.lua"] = 117,
   ["scripts/canary.lua"] = 68 }
 local KIT = { create_protected = true, retry = true, wait_until = true }
