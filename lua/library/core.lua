@@ -144,8 +144,8 @@ function core.isolate_loop(of_luv) end
 ---@class zklua.core.Guard
 ---@field state fun(self: zklua.core.Guard): zklua.core.GuardState  call it when `control` is readable
 ---@field set_leases fun(self: zklua.core.Guard, leases: zklua.core.ChildLease[])  new values of the same leases
----@field stop fun(self: zklua.core.Guard, waits: boolean|nil)  stops the child and its descendants; with `waits`, only a
----  lease sends SIGKILL
+---@field stop fun(self: zklua.core.Guard, patience: number|nil)  stops the child and its descendants; while the
+---  child lives, SIGKILL comes `patience` seconds later than usual
 ---@field signal fun(self: zklua.core.Guard, signal: integer)  signals the child alone
 ---@field complete fun(self: zklua.core.Guard)  lets the descendants of a child that has exited run on
 ---@field close fun(self: zklua.core.Guard)  also closes `control`

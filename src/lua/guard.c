@@ -130,7 +130,8 @@ static int guard_stop(lua_State *L)
 {
     struct guard *guard = live_guard(L);
     if (guard == NULL) return 0;
-    if (lua_toboolean(L, 2)) guard->handle.run->kill_after_ms = INT32_MAX; /* 24 days */
+    lua_Number patience_ms = luaL_optnumber(L, 2, 0) * 1000;
+    guard->handle.run->patience_ms = patience_ms < INT32_MAX ? (int64_t)patience_ms : INT32_MAX;
     guard->handle.run->must_stop = true;
     zkl_run_wake(guard->handle.control);
     return 0;

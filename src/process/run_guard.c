@@ -196,9 +196,11 @@ static struct deadlines read_deadlines(const struct zkl_run *run)
 static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t now_ms)
 {
     if (guard->kill_ms == NEVER) {
-        guard->kill_ms = now_ms + guard->run->kill_after_ms;
+        guard->kill_ms = now_ms + guard->run->kill_after_ms + guard->run->patience_ms;
         if (now_ms < due->kill_ms) terminate(guard);
     }
+    if (guard->child == 0)
+        guard->kill_ms = lesser(guard->kill_ms, now_ms + guard->run->kill_after_ms);
     int64_t kill_ms = lesser(guard->kill_ms, due->kill_ms);
     if (now_ms < kill_ms && guard->child != 0) return kill_ms; /* its exit wakes the guard */
     struct zkl_family left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);

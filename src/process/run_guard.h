@@ -48,7 +48,8 @@ struct zkl_run {
     atomic_bool is_complete; /* the child has exited, and its outputs were read to the end */
     bool keeps_daemons;
     pid_t program;
-    atomic_llong kill_after_ms;
+    int64_t kill_after_ms;
+    atomic_llong patience_ms; /* is added to that while the child itself lives */
     int lease_count;
     struct zkl_run_lease leases[];
 };

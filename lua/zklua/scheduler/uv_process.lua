@@ -172,9 +172,9 @@ local function run(scheduler, argv, options, done)
     end
   end
 
-  local function stop(waits)
+  local function stop(patience)
     is_stopped = true
-    guard:stop(waits)
+    guard:stop(patience)
     advance()
   end
 

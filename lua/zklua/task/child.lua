@@ -3,7 +3,7 @@
 --- `scheduler.run_process(argv, options, done)` returns a process, or nil, message, CODE. It calls back only later.
 --- * `options` has stdin, env, cwd, limit, capture_stdout, capture_stderr, and the fields below.
 --- * `process.stop()` sends SIGTERM to the child and its descendants, and SIGKILL `options.kill_after` seconds later.
----   `process.stop(true)` leaves SIGKILL to the leases.
+---   `process.stop(patience)` delays SIGKILL by up to that many seconds, while the child itself lives.
 --- * `options.leases` is a list of zklua.core.ChildLease, and `process.set_leases(list)` gives their new values. At a
 ---   lease's margins the processes get those signals even if the program is paused, and `options.on_lapse(index)` is
 ---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
@@ -167,9 +167,9 @@ local function start(runtime, task, argv, options, shares_grace)
 end
 
 -- Stops the child and its descendants, and waits until they are gone; nothing reaches the caller meanwhile.
-local function stop(task, child, waits)
+local function stop(task, child, patience)
   tasks.enter(tasks.scope(task, { barrier = true }), function()
-    child.stop(waits)
+    child.stop(patience)
     while not child.result do
       task:park(nil)
     end
@@ -235,7 +235,8 @@ local function run(runtime, argv, options, shares_grace)
       message = ("TIMEOUT: %s did not exit within %g s (run)"):format(argv[1], options.timeout)
     end
     if code then
-      stop(task, child, code == "CANCELLED" and runtime.waits_for_children and runtime.waits_for_children())
+      local waits = code == "CANCELLED" and runtime.waits_for_children and runtime.waits_for_children()
+      stop(task, child, waits and math.max(0, (task:limit_of_scopes() or math.huge) - runtime:now()) or nil)
       return nil, message, code
     end
     task:park(deadline)

@@ -135,6 +135,14 @@ describe("jobs from a shell #once", function()
 
     it("passes SIGUSR1 on, and waits for a slow cleanup after SIGTERM #heavy", function()
       assert(tasks:submit("k"))
+      local stubborn = "trap '' TERM; echo started >&2; exec sleep 600" -- these two get SIGKILL meanwhile
+      local others = { start("task work --timeout 1 /other a -- sh -c", stubborn),
+        start("task work /other b -- sh -c", "(" .. stubborn .. ") & wait") }
+      for i, kind in ipairs({ "a", "b" }) do
+        assert(c:tasks("/other"):submit(kind))
+        others[i]:says("started", "stderr")
+        others[i]:kill("sigterm")
+      end
       local worker = start("task work /p k -- sh -c", [[trap 'echo rotated >&2' USR1
         trap 'sleep 5.5; echo cleaned >&2; exit 0' TERM; echo started >&2; while :; do sleep 0.02; done]])
       worker:says("started", "stderr")
@@ -143,6 +151,7 @@ describe("jobs from a shell #once", function()
       worker:kill("sigterm")
       assert.matches("cleaned", worker:finish().stderr)
       assert.equal("waiting 0", states())
+      assert.same({ 15, 15 }, { others[1]:finish().signal, others[2]:finish().signal })
     end)
 
     it("lets its --jobs finish with --drain", function()

@@ -20,7 +20,8 @@ local function result(sh, tasks, args)
     sh:emit({ name = name, result = text })
     return true
   elseif code == "TIMEOUT" and tasks._client:state() == "connected" then
-    return nil, args.quiet and args.action == "result" and "" or ("BUSY: task %s has not finished yet"):format(name), "BUSY"
+    return nil, args.quiet and args.action == "result" and ""
+      or ("BUSY: task %s has not finished yet"):format(name), "BUSY"
   elseif code == "NONODE" then
     message = ("NONODE: pool %s has no task %q, or no longer has its result"):format(args.path, name)
   elseif args.action == "submit" and code ~= "EXHAUSTED" then -- the caller does not know the name yet
@@ -206,8 +207,8 @@ COMMAND gets ZKLUA_TASK (the name), ZKLUA_PATH (the task's node), ZKLUA_ATTEMPT 
 ZKLUA_TOKEN_DECIMAL. The KIND '*' makes a worker run tasks of all kinds.
 
 Signals: at SIGTERM, SIGINT or SIGHUP, each COMMAND and its descendants get SIGTERM, and zklua waits
-for them. With --drain, SIGTERM first lets them finish. A second signal, or SIGQUIT, kills zklua and
-them. SIGUSR1 and SIGUSR2 are passed on. Under systemd, set KillMode=mixed.
+for COMMAND, up to its --timeout. With --drain, SIGTERM first lets them finish. A second signal, or
+SIGQUIT, kills zklua and them. SIGUSR1 and SIGUSR2 are passed on. Under systemd, set KillMode=mixed.
 
 Exit status: 75 if -n or -w finds the task unfinished, 76 if it has failed, and 1 for an unknown name,
 for which `retry` and `remove` change nothing. If `submit` gets no result, the task stays, and the

@@ -21,7 +21,8 @@ return function(runtime, drain)
   local caller = assert(runtime:current())
   runtime.drain_period = math.huge -- a slow exit is expected, so the runner does not report it
   function runtime.waits_for_children() -- after a signal, but not when a task is removed
-    return caller.code ~= false or drain ~= nil and runtime.drains.signalled:is_set()
+    local drain_began = drain and runtime.drains.signalled_at
+    return caller.code ~= false or drain_began ~= nil and runtime:now() >= drain_began + drain
   end
   return function()
     runtime.waits_for_children = nil
