@@ -84,9 +84,9 @@ checks in a row, COMMAND and its descendants get SIGTERM, and SIGKILL 5 s later.
 exited, a standby takes over, and zklua exits with status 79.
 
 Checks run only while this candidate leads, and get COMMAND's environment. The start period begins
-with each term, and ends early when a check passes. When COMMAND is asked to exit, by SIGTERM, SIGINT
-or --appoint, checks continue only if they were failing already. Otherwise COMMAND counts as unhealthy
-if it has not exited after 5 minutes, or after the start period if that is longer.
+with each term, and ends early when a check passes. Checks end at SIGTERM or SIGINT, and after
+--appoint unless they were failing already. COMMAND then counts as unhealthy only if it has not
+exited after 5 minutes, or after the start period if that is longer.
 
 COMMAND is supervised as with `lock` (see `help lock`).
 

@@ -5,10 +5,10 @@ local health_check = require "zklua.cli.verbs.hold.health_check"
 ---@field log fun(text: string)
 ---@field on_change fun(is_healthy: boolean)
 ---@field reap fun()|nil  waits for the orphans of earlier checks, if this process adopts them
----@field is_stopping (fun(): boolean)|nil  whether the service was asked to exit, so that new failures mean nothing
+---@field is_over (fun(was_failing: boolean): boolean)|nil  true: the service is stopping, so failures mean nothing
 
---- Runs until the task is cancelled, or the service is stopping and its checks were not failing. A result is logged if
---- it differs from the last one, or if it counts towards a change of state.
+--- Runs until the task is cancelled, or `is_over`. A result is logged if it differs from the last one, or if it counts
+--- towards a change of state.
 ---@param runtime zklua.Runtime
 ---@param settings zklua.CheckSettings
 ---@param hooks zklua.HealthHooks
@@ -21,7 +21,7 @@ return function(runtime, settings, hooks)
     end
     local is_starting = runtime:now() < starts_until
     local passed, reason = health_check.run(runtime, settings.command, settings.timeout)
-    if passed == nil or last ~= false and hooks.is_stopping and hooks.is_stopping() then
+    if passed == nil or hooks.is_over and hooks.is_over(last == false) then
       return
     elseif is_starting and not passed then
       if last == nil then

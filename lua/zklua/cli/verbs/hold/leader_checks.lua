@@ -24,8 +24,8 @@ function M.new(sh, command, term, settings)
   local function log(text)
     sh:note(("election %s: %s"):format(sh:path(sh.args.path), text))
   end
-  local function is_stopping()
-    return select(3, command.asked()) or term.asked:is_set() or term.lost:is_set()
+  local function is_over(was_failing) -- an operator may appoint a standby because the leader hangs
+    return select(3, command.asked()) or not was_failing and (term.asked:is_set() or term.lost:is_set())
   end
   local function terminate()
     self.kill_at = runtime:now() + hold.KILL_AFTER
@@ -40,8 +40,7 @@ function M.new(sh, command, term, settings)
   end
   function self.start()
     task = runtime:daemon(function()
-      health_monitor(runtime, settings, { log = log, on_change = terminate, reap = command.reap,
-        is_stopping = is_stopping })
+      health_monitor(runtime, settings, { log = log, on_change = terminate, reap = command.reap, is_over = is_over })
       if runtime:sleep(math.max(STOP_PERIOD, settings.start_period or 0)) then
         terminate()
       end
