@@ -32,11 +32,12 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field advice string|nil   why `dump` could not be used
 
 -- Returns the children to visit: of the items below `parent`, only the first. Items are the nodes with the names of the
--- default dialect, a queue's ids, and the tasks of a pool. In other dialects, only a queue with claims beside it counts,
--- if its items alone would end the walk. `folders` collects those of the pools.
+-- default dialect, the tasks of a pool, and the ids of a queue with claims beside it. Other ids and other dialects'
+-- items count only if they alone would end the walk. `folders` collects those of the pools.
 local function without_items(queues, folders, parent, names)
-  local is_ids = parent:find("%-ids$") and names[#names] == "new"
-  local is_queue = #names >= NODES_MAX and queues[parent:match("^(.*)%-failed$") or parent]
+  local is_large, of_ids = #names >= NODES_MAX, parent:match("^(.*)%-ids$")
+  local is_ids = of_ids and names[#names] == "new" and (is_large or queues[of_ids])
+  local is_queue = is_large and queues[parent:match("^(.*)%-failed$") or parent]
   local item = is_ids and "." or (is_queue or folders[parent]) and NUMBERED or "^qn%-.*" .. NUMBERED
   local rest, has, has_item = {}, {}, false
   for _, name in ipairs(names) do

@@ -72,7 +72,8 @@ return {
     { "oldest_ready_age_seconds", "Time since the oldest ready item was added or became due; 0 if there is none.",
       function(q) return age(q.ready, q.ready_since) end },
     { "busy_workers", "Sessions that hold an item.", function(q) return has_workers(q) and q.busy end },
-    { "idle_workers", "Sessions that wait for an item and hold none.", function(q) return has_workers(q) and #q.idle end },
+    { "idle_workers", "Sessions that wait for an item and hold none.",
+      function(q) return has_workers(q) and #q.idle end },
   },
   tasks = {
     has = function(pool) return pool.states end,
