@@ -2372,6 +2372,11 @@ function Client:read_many(list, options) end
 --- client:close() -- deletes /online
 --- ```
 ---
+--- #### Closing during a campaign
+---
+--- A campaign with a `step_down` first resigns, and the call waits for that function, beyond `timeout`. So `step_down`
+--- must not wait for a task that closes the client. If `step_down` itself closes it, the session ends at once.
+---
 --- #### Closing during an outage
 ---
 --- If the connection is lost during the call, the client tries each server once, except on ClickHouse Keeper
@@ -4248,7 +4253,7 @@ local Election = {}
 --- other tasks. It waits for those that lead with a `step_down` without a limit, and for the rest for 5 s, or for their
 --- `grace` if that is longer.
 ---
---- After the signal, code that blocks for 0.2 s raises the error "interrupted", except while a `step_down` runs. A
+--- After the signal, code that blocks for 0.2 s raises the error "interrupted", except in a `step_down`. A
 --- running `os.execute` finishes first.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
 ---@param options zklua.CampaignOptions|nil  may also precede `fn`

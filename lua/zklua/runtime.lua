@@ -99,8 +99,7 @@ function M.new(options)
     private_count = 0,
     drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
-    spare = function() end, -- counts the running `step_down` functions: see cli/runner/runner.lua
-    waits_for_children = nil, -- for `zklua task work`: returns whether a cancelled child gets no SIGKILL
+    waits_for_children = nil, -- for `zklua task work`: returns whether a cancelled child may run until its time limit
     lets_spin = nil, -- see break_spin
     on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do
@@ -615,21 +614,13 @@ function Runtime:leases()
   return leases
 end
 
--- Whether the task belongs to a group of a task that runs a campaign's `step_down`.
----@param task zklua.Task
----@return boolean|nil
-local function serves_step_down(task)
-  local owner = task.group and task.group.owner.root
-  return owner and (owner.is_stepping_down or serves_step_down(owner))
-end
-
 --- Cancels every task that runs, but for this one and the library's own, and returns them.
 ---@param message string|nil
 ---@return table[]
 function Runtime:cancel_tasks(message)
   local current, cancelled = self:current(), {}
   for _, task in pairs(self.tasks) do
-    if task ~= current and not task.background and not serves_step_down(task) then
+    if task ~= current and not task.background and not (task.group and tasks.is_in_step_down(task.group.owner.root)) then
       cancelled[#cancelled + 1] = task
     end
   end

@@ -47,7 +47,6 @@ static int strikes, errors_due;
 /* The calls that have begun since the last such error, and have not returned. They are handlers of
  * that error, such as __close, so the further errors wait for them. */
 static int handler_calls;
-static bool is_spared;
 static unsigned resumes; /* by the main thread */
 
 static long long now_ms(void)
@@ -55,6 +54,17 @@ static long long now_ms(void)
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     return (long long)time.tv_sec * 1000 + time.tv_nsec / 1000000;
+}
+
+/* Asks the function of zkl_interrupt_spare, which the registry has at the address of this key. */
+static const char spare_key;
+static bool is_spared(lua_State *L)
+{
+    bool has_answered = lua_rawgetp(L, LUA_REGISTRYINDEX, &spare_key) == LUA_TFUNCTION &&
+                        lua_pcall(L, 0, 1, 0) == LUA_OK;
+    bool answer = has_answered && lua_toboolean(L, -1);
+    lua_pop(L, 1);
+    return answer;
 }
 
 static void hook(lua_State *L, lua_Debug *where)
@@ -68,8 +78,7 @@ static void hook(lua_State *L, lua_Debug *where)
         if (lua_gethookcount(L) == 1) lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
         return;
     }
-    if (is_spared) {
-        errors_due = 0;
+    if (errors_due == 0 && is_spared(L)) {
         zkl_interrupt_turned();
         return;
     }
@@ -269,10 +278,9 @@ unsigned zkl_interrupt_resumes(void)
     return resumes;
 }
 
-void zkl_interrupt_spare(bool spare)
+void zkl_interrupt_spare(lua_State *L)
 {
-    is_spared = spare;
-    zkl_interrupt_turned();
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &spare_key);
 }
 
 void zkl_interrupt_turned(void)

@@ -51,8 +51,9 @@ bool zkl_interrupt_settle(void);
  * slow calls, which execute too few instructions to be noticed otherwise. */
 void zkl_interrupt_begin(long long limit_ms);
 
-/* Sets whether Lua code may block for any time, even after a signal. */
-void zkl_interrupt_spare(bool spare);
+/* Pops a function. It is called in a coroutine before that is interrupted, and returns true to let it
+ * continue. It must not wait. */
+void zkl_interrupt_spare(lua_State *L);
 
 /* The loop turns: nothing needs to be interrupted for the next moment. */
 void zkl_interrupt_turned(void);

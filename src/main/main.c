@@ -60,7 +60,8 @@ static int host_interrupt(lua_State *L)
 
 static int host_spare(lua_State *L)
 {
-    zkl_interrupt_spare(lua_toboolean(L, 1));
+    lua_settop(L, 1);
+    zkl_interrupt_spare(L);
     return 0;
 }
 
@@ -100,7 +101,7 @@ static void push_host(lua_State *L)
         { "interrupt", host_interrupt }, /* interrupts what computes, as after a signal */
         { "settle", host_settle },       /* for a console: SIGINT was dealt with */
         { "turned", host_turned },       /* the loop turns: nothing is interrupted for a moment */
-        { "spare", host_spare },         /* sets whether nothing is interrupted */
+        { "spare", host_spare },         /* sets what exempts a coroutine from that */
         { "defer", host_defer },         /* these three defer SIGTERM: see interrupt.h */
         { "deferred_for", host_deferred_for },
         { "resume", host_resume },

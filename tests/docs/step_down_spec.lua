@@ -32,6 +32,11 @@ describe("the election guide's step-down code #once", function()
       .. "[^\n]*zk.run did not start echo: CANCELLED[^\n]*step_down\n$", output)
   end)
 
+  it("is not starved by another task that ignores its cancellation", function()
+    local spinner = 'require("zklua").spawn(function() while true do pcall(require("zklua").sleep, 1) end end) '
+    assert.matches("replica\nprimary\nreplica\n", output_of(spinner .. example))
+  end)
+
   for where, start in pairs({ ["the main task"] = "lead()",
     ["another task"] = "zk.spawn(lead) zk.sleep(60)",
     ["a task that has begun it"] = "zk.spawn(lead) zk.sleep(60) e:resign() zk.shield(zk.sleep, 0.5)" }) do

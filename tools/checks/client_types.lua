@@ -93,7 +93,6 @@ function Client:names_below(path, options) end
 ---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
 ---@field drains zklua.Drains|nil
 ---@field waits_for_children (fun(): boolean)|nil
----@field spare fun(change: integer)  counts the running `step_down` functions
 ---@field drain_period number|nil  of `zklua register` and `zklua task work`
 local Runtime = {}
 
@@ -207,7 +206,7 @@ function Runtime.warn_now(runtime, message) end
 
 --- session/connection.lua
 ---@class zklua.Connection
----@field step_downs table|nil  see recipes/election/step_down.lua
+---@field step_downs table<table, integer>|nil  the scopes of campaigns: see recipes/election/step_down.lua
 ---@field runtime zklua.Runtime
 ---@field session zklua.Session  replaced after an expiry
 ---@field options zklua.ConnectionOptions
@@ -475,6 +474,7 @@ function Task:on_end(fn) end
 
 --- See "The scheduler contract" in lua/README.md.
 ---@class zklua.Scheduler
+---@field signal_children fun(signal: integer)  only in the uv scheduler
 ---@field in_transaction (fun(): boolean)|nil
 ---@field roll_back fun()|nil
 ---@field resumer fun(co: thread): thread|string|nil

@@ -21,6 +21,8 @@ local tls = require "zklua.session.tls"
 local connections = require "zklua.session.connection"
 local watches = require "zklua.session.watches"
 local transactions = require "zklua.client.transaction"
+local in_order = require "zklua.base.in_order"
+local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
 local Client = {}
@@ -336,15 +338,23 @@ function Client:on(event, fn)
   return self.connection:on(event, fn)
 end
 
--- Lets each leading campaign run its `step_down`, since the end of the session starts a successor.
+-- First ends the campaigns that have a `step_down` and waits for it, since the end of the session starts a successor.
+-- A `step_down` itself waits for none: two of them could wait for each other.
 ---@param client zklua.Client
 ---@param timeout number|nil
 ---@return true
 local function close(client, timeout)
   local connection = client.connection
-  if connection.step_downs and client.runtime:can_wait() then
-    for step_down in connection.step_downs:each() do
-      step_down()
+  local runtime = client.runtime
+  if connection.step_downs and runtime:can_wait() and not tasks.is_in_step_down(runtime:current()) then
+    local campaigns = in_order(connection.step_downs)
+    for _, campaign in ipairs(campaigns) do
+      campaign:cancel("CANCELLED: resigned from the election, because the client is closing", "CANCELLED")
+    end
+    for _, campaign in ipairs(campaigns) do
+      if campaign.finish_term then
+        campaign.finish_term()
+      end
     end
   end
   return connection:close(timeout)

@@ -114,8 +114,10 @@ function Election:campaign(fn, options)
   local run = options.step_down and with_step_down or running.run
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
-    local function resign()
-      scope:cancel("CANCELLED: resigned from " .. self._seats.path .. ", because the client is closing", "CANCELLED")
+    if options.step_down then -- for `c:close`
+      local connection = client.connection
+      connection.step_downs = connection.step_downs or setmetatable({}, { __mode = "k" })
+      connection.step_downs[scope] = client.runtime.wait_count -- their order
     end
     local has_led = false
     while true do
@@ -126,7 +128,7 @@ function Election:campaign(fn, options)
           return outage.call(term, function()
             return serve(self, term, fn)
           end, "the leader steps down and stays a candidate")
-        end, options.step_down, resign)
+        end, options.step_down, scope)
         local has_returned = results[2]
         local resigned = has_returned and tasks.passed_on(scope.message, unpack(results, 2, 4))
         if resigned then

@@ -413,6 +413,16 @@ function M.is_within(task, owner)
   return task ~= nil
 end
 
+--- Returns whether `task` runs a campaign's `step_down`, or belongs to a group of a task that does.
+---@param task zklua.Task|nil
+---@return boolean
+function M.is_in_step_down(task)
+  while task and not task.is_stepping_down do
+    task = task.group and task.group.owner.root
+  end
+  return task ~= nil
+end
+
 local function cancel_group(group, message, code)
   group.cancelled = group.cancelled or { message, code }
   for _, task in ipairs(in_order(group.tasks)) do

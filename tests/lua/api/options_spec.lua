@@ -87,6 +87,7 @@ local CALLS = {
     return c:semaphore("/s", { permits = 1 }):with(options, function() end)
   end,
   ["Multilock:with"] = function(c, options) return c:multilock({ "/l", "/m" }):with(options, function() end) end,
+  ["Election:campaign"] = function(c, options) return c:election("/e"):campaign(function() end, options) end,
   ["Election:appoint"] = function(c, options) return c:election("/e"):appoint("me", options) end,
   ["Queue:put"] = function(c, options) return c:queue("/q"):put("x", options) end,
   ["Queue:put_all"] = function(c, options) return c:queue("/q"):put_all({ "x" }, options) end,

@@ -74,6 +74,19 @@ for _, mode in ipairs({ "dynamic", "static" }) do
       end)
     end
 
+    it("resigns a waiting campaign too while c:close waits for a step_down", function()
+      local c, has_led = us:client(), false
+      local other = assert(us:client():election("/other", { mode = mode }):latch())
+      local waiting = zk.spawn(function()
+        return c:election("/other", { mode = mode }):campaign(function() has_led = true end, { step_down = print })
+      end)
+      election(c, "a"):campaign(function(term)
+        zk.spawn(c.close, c)
+        term:sleep(60)
+      end, { step_down = function() return other:release() and zk.sleep(0.2) end })
+      assert.same({ "CANCELLED", false }, { select(4, waiting:wait(25)), has_led })
+    end)
+
     it("runs step_down after a lost term, and campaigns again", function()
       local c, count = us:client(), 0
       assert.same({ true, "done" }, { election(c, "a"):campaign(function(term)

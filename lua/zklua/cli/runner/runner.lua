@@ -157,13 +157,15 @@ local function new_run(host, plan, auth)
     end,
   })
   self.runtime.typed = plan.code
-  local step_downs = 0 -- that are running; they may block for any time, in any coroutine
-  self.runtime.spare = function(change)
-    step_downs = step_downs + change
-    host.spare(step_downs > 0)
-  end
+  host.spare(function() -- a campaign's `step_down` may block for any time
+    local runtime, co = self.runtime, coroutine.running()
+    while type(co) == "thread" and not runtime.tasks[co] do
+      co = runtime.scheduler.resumer(co)
+    end
+    return tasks.is_in_step_down(co and runtime.tasks[co])
+  end)
   self.runtime.lets_spin = function(task) -- a loop that blocks is interrupted: see src/main/interrupt.h
-    return step_downs == 0 and (self.is_ending or host.signal() or plan.action == "console" and task.name == "line")
+    return self.is_ending or host.signal() or plan.action == "console" and task.name == "line"
   end
   self.runtime.scheduler.sigterm = function(on_signal)
     return require("zklua.cli.runner.sigterm")(host, self.runtime.scheduler, on_signal)

@@ -1,10 +1,9 @@
 --- The `step_down` function of a campaign. It runs as the first part of the term's release, which this file replaces,
 --- so the leader's node stays until it returns.
 ---
---- From the start of the term until then, `c:close` waits for it. So does a program that exits, by the task's field
---- `step_down_of`: see cli/runner/runner.lua and nginx/step_down.lua.
+--- From the start of the term until then, `c:close` waits for it, by the campaign's `finish_term`. So does a program
+--- that exits, by the task's `step_down_of`: see cli/runner/runner.lua and nginx/step_down.lua.
 local flags = require "zklua.task.flag"
-local handlers = require "zklua.base.handlers"
 local outage = require "zklua.contender.held.outage_errors"
 local returned = require "zklua.base.callback_results"
 local running = require "zklua.contender.held.running"
@@ -19,11 +18,9 @@ local function call_shielded(runtime, fn, term)
   local task = assert(runtime:current())
   task.refused = 0 -- the term's function may have reached the limit of failed waits
   task.is_stepping_down = true
-  runtime.spare(1)
   local ok, failure = pcall(runtime.shield, runtime, outage.call, term, function()
     returned.raise_failure(fn(term))
   end, "step_down has stopped early")
-  runtime.spare(-1)
   task.is_stepping_down = nil
   return ok, failure
 end
@@ -33,9 +30,9 @@ end
 ---@param grace zklua.Grace
 ---@param fn fun(): ...
 ---@param step_down fun(term: zklua.Held): ...
----@param resign fun()  ends the campaign
+---@param campaign { finish_term: fun()|nil }  its scope
 ---@return table results, string|nil reason
-return function(term, grace, fn, step_down, resign)
+return function(term, grace, fn, step_down, campaign)
   local runtime, connection = term._client.runtime, term._client.connection
   local task, finished = assert(runtime:current()), flags.new(runtime)
   local outer, release = task.step_down_of, term.release
@@ -50,27 +47,27 @@ return function(term, grace, fn, step_down, resign)
       runtime:shield(finished.wait, finished)
     end
   end
-  local off, off_gone ---@type fun()|nil, fun()|nil
+  local function forget()
+    task.step_down_of, campaign.finish_term = outer, nil
+  end
+  local off = runtime:if_gone(forget) -- nginx may end the task's coroutine, and with it the term
   local ok, results, reason = pcall(running.run, term, grace, function()
     task.step_down_of = term
     rawset(term, "release", function()
       finish()
       return release(term)
     end)
-    connection.step_downs = connection.step_downs or handlers.new()
-    off = connection.step_downs:add(function()
-      resign()
-      if caller or tasks.is_within(runtime:current(), task) then
+    function campaign.finish_term()
+      if tasks.is_within(runtime:current(), task) then
         return finish()
       end
       runtime:shield(finished.wait, finished)
-    end)
-    off_gone = runtime:if_gone(off) -- nginx may end the task's coroutine, and with it the term
+    end
     return fn()
   end)
-  task.step_down_of = outer
-  for _, remove in ipairs({ off, off_gone }) do
-    remove()
+  forget()
+  if off then
+    off()
   end
   if not (ok or has_succeeded) then
     connection:log("error", ("%s: step_down has failed: %s"):format(term:_name(), tostring(failure)))
