@@ -620,7 +620,8 @@ end
 function Runtime:cancel_tasks(message)
   local current, cancelled = self:current(), {}
   for _, task in pairs(self.tasks) do
-    if task ~= current and not task.background and not (task.group and tasks.is_in_step_down(task.group.owner.root)) then
+    local owner = task.group and task.group.owner.root
+    if task ~= current and not task.background and not tasks.is_in_step_down(owner) then
       cancelled[#cancelled + 1] = task
     end
   end

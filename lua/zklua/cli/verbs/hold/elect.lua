@@ -70,7 +70,7 @@ return {
   }),
   details = [[
 elect /scheduler -- ./scheduler.sh
-elect /api --check 'test -e /run/api/ready' -- ./api-server
+elect /scheduler --check 'test -e /run/scheduler/ready' -- ./scheduler.sh
 
 Start this on every host. The leader runs COMMAND, and the others stand by. If the leader dies or
 loses ZooKeeper, or `elections --appoint` names another, its COMMAND is terminated and a standby
