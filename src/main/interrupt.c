@@ -78,10 +78,6 @@ static void hook(lua_State *L, lua_Debug *where)
         if (lua_gethookcount(L) == 1) lua_sethook(L, hook, hook_mask, HOOK_INSTRUCTIONS);
         return;
     }
-    if (errors_due == 0 && is_spared(L)) {
-        zkl_interrupt_turned();
-        return;
-    }
     if (errors_due > 0) {
         if (where->event == LUA_HOOKCALL) handler_calls++;
         if (where->event == LUA_HOOKRET && handler_calls > 0) handler_calls--;
@@ -95,6 +91,11 @@ static void hook(lua_State *L, lua_Debug *where)
     lua_getinfo(L, "Sl", where);
     /* The library's own work has to be whole; who called it will be caught soon enough. */
     if (spared_size > 0 && strncmp(where->source, spared_chunks, spared_size) == 0) return;
+    /* Not earlier: its instructions count towards HOOK_INSTRUCTIONS, whose rest is no prime. */
+    if (errors_due == 0 && is_spared(L)) {
+        zkl_interrupt_turned();
+        return;
+    }
     if (errors_due == 0) errors_due = ++strikes > 2 ? strikes - 1 : 1;
     if (--errors_due > 0) lua_sethook(L, hook, LUA_MASKCOUNT | LUA_MASKCALL | LUA_MASKRET, 1);
     handler_calls = 0;
