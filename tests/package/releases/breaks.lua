@@ -25,6 +25,8 @@ return {
   page("docs/reference/api-0.6.md", "ZKLUA_API"),
   { example = "docs/reference/api/concurrency.md", case = "the example at docs/reference/api/concurrency.md:496 runs",
     step = '`zk.run` returns `nil, message, "COMMANDFAILED", result`' }, -- it prints the fourth value too
+  { example = "docs/developing/leader-election.md", step = "If the log says `zk.run did not start`",
+    case = "the election guide's step-down code #once silently does not run without zk.shield" }, -- it now warns
   nginx_upstream("restores the old file if the new one makes the whole configuration invalid"),
   nginx_upstream("installs its file while the rest of the configuration is invalid, as when another upstream is "
     .. "missing"),
