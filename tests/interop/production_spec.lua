@@ -30,7 +30,8 @@ local function alerted_metrics(text)
   for name in text:gmatch("`(%l+_[%l_]+)`") do
     names[#names + 1] = name
   end
-  for expression in files.read("docs/metrics/alerts.yml"):gmatch("\n +expr: ([^\n]+)") do
+  -- Commands print the metrics of the last group, `work`: package/metrics/files_spec.lua checks those.
+  for expression in files.read("docs/metrics/alerts.yml"):match("^(.*)%- name: work\n"):gmatch("\n +expr: ([^\n]+)") do
     for name in expression:gsub('"[^"]*"', ""):gsub("[%l_]+[(=]", ""):gmatch("%l+_[%l_]+") do
       names[#names + 1] = name
     end
