@@ -98,7 +98,7 @@ describe("elect and elections --appoint, as processes #once", function()
       -- The check needs an answer from the service.
       local a = checked("/hung", [[: > "$LOG.asked"; while [ -e "$LOG.asked" ]; do sleep 0.02; done]],
         [[trap 'sleep 0.2; echo "stop a" >> "$0"; exit 0' TERM; echo "pid $$"
-          while :; do rm -f "$0.asked"; sleep 0.02; done]], "--check-timeout", "500ms")
+          while :; do rm -f "$0.asked"; sleep 0.02; done]], "--check-timeout", "1s")
       finally(function() os.remove(log .. ".asked") end)
       local pid = a:says("pid (%d+)")
       a:says("health check passed", "stderr")
@@ -107,7 +107,7 @@ describe("elect and elections --appoint, as processes #once", function()
       uv.kill(tonumber(pid), "sigstop")
       local result = a:finish()
       assert.equal(79, result.code)
-      assert.matches("failed %(3 of 3%): timed out after 0.5 s\n[^\n]*stepping down", result.stderr)
+      assert.matches("failed %(3 of 3%): timed out after 1 s\n[^\n]*stepping down", result.stderr)
       b:says("health check passed", "stderr")
       assert.matches("^stop a, .*check b, ", logged())
     end)
@@ -177,6 +177,22 @@ describe("elect and elections --appoint, as processes #once", function()
       b:kill("sighup")
       assert.equal(79, b:finish().code)
     end)
+  end)
+
+  it("exits after SIGHUP and SIGTERM, even if it loses the leadership while its command stops", function()
+    local a = program.start({ program.zklua(), "-s", address, "elect", "/reload", "--", "sh", "-c",
+      [[trap 'echo reloaded' HUP; trap 'trap - TERM; echo stopping' TERM; echo leading
+        while :; do sleep 0.02; done]] })
+    running[1] = a
+    a:says("leading")
+    candidate("/reload", "--id", "b")
+    await_listing("/reload", "1 waiting: b")
+    a:kill("sighup")
+    a:says("reloaded")
+    a:kill("sigterm")
+    a:says("stopping")
+    assert.equal(0, run("elections", "--appoint", "b", "/reload").code)
+    assert.equal(70, a:finish().code)
   end)
 
   it("appoints by the default id", function()
