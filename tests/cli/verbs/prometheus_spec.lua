@@ -190,6 +190,8 @@ describe("--prometheus", function()
     local values = scrape("tasks")
     assert.same({ 1 }, { values["/pool"].dead_items, values["/shop"] })
     assert.matches("failed +kind%-0+.*broken", assert(desk:run("tasks -l /pool")))
+    assert(pool:remove("kind-0000000000"))
+    assert.same({ "", "" }, { assert(desk:run("tasks -l /pool")), (assert(desk:run("tasks -l"))) })
   end)
 
   it("is a usage error with other forms of output, and with actions", function()

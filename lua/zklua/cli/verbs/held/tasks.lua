@@ -5,11 +5,21 @@ local show = require "zklua.cli.verbs.held.show"
 local visible = require "zklua.cli.display.visible"
 
 local list = show.run("tasks", look_closer)
-local list_all = show.run("tasks", function(client, path, ephemerals)
-  return look_closer(client, path, ephemerals, true)
-end, function(node)
-  return node.path:match("^(.+)/Tasks$") or node.path:match("^(.+)/Failed$")
-end)
+-- Returns a `run` that also finds the pools without workers and waiting tasks.
+---@param needs_failure boolean  only those with a failed task
+---@return function
+local function with_idle(needs_failure)
+  return show.run("tasks", function(client, path, ephemerals)
+    local things, message, code = look_closer(client, path, ephemerals, true)
+    if needs_failure and things and things.search_below and things[#things].states.failed == 0 then
+      things[#things], things.search_below = nil, nil
+    end
+    return things, message, code
+  end, function(node)
+    return node.path:match("^(.+)/Tasks$") or node.path:match("^(.+)/Failed$")
+  end)
+end
+local list_long, list_all = with_idle(true), with_idle(false)
 
 return {
   summary = "list task pools: waiting, running and failed tasks, and the workers",
@@ -24,18 +34,17 @@ return {
 tasks            list all task pools
 tasks -l /work   show the individual tasks
 
--l and --prometheus also list the pools that have no worker and no waiting task, so failed tasks are
-never hidden. To requeue a failed task, run `zklua task retry PATH NAME`.
+-l also lists a pool that has only failed tasks. To requeue one, run `zklua task retry PATH NAME`.
 
 In --json, `busy` counts the workers that run a task, and `ready_since` is when the waiting task
 with the lowest sequence number was submitted or retried.
 
 ]] .. scrape.DETAILS .. [[
 
-With --prometheus, a PATH that does not exist is an error.]],
+With --prometheus, idle pools are listed too, and a PATH that does not exist is an error.]],
 
   run = function(sh, args)
-    return ((args.prometheus or args.long) and list_all or list)(sh, args)
+    return (args.prometheus and list_all or args.long and list_long or list)(sh, args)
   end,
 
   text = function(thing, _, sh)
