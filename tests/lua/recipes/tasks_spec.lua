@@ -47,7 +47,7 @@ describe("tasks", function()
     assert.error_matches(function() tasks:work({ handlers = {}, timeout = 0 }) end, "timeout must be greater than 0")
   end)
 
-  -- Who runs what: worker -> how many.
+  -- Who runs what: worker -> how many. A task is listed as running before its handler starts.
   local function shares()
     local counts = {}
     for _, task in ipairs(assert(tasks:list())) do
@@ -131,13 +131,15 @@ describe("tasks", function()
   end, { timeout = 60 }))
 
   it_can("come from anybody who makes a node, and stop when it is deleted", function()
-    local ended = zk.event()
+    local started, ended = zk.event(), zk.event()
     worker("ann", { handlers = { watch = function(task)
+      started:set()
       endless(task)
       ended:set()
     end } })
     assert(c:create(ROOT .. "/Tasks/watch", "x", { parents = true }))
-    eventually({ ann = 1 }, shares)
+    assert.is_true(started:wait(25))
+    assert.same({ ann = 1 }, shares())
     assert(c:delete(ROOT .. "/Tasks/watch"))
     assert.is_true(ended:wait(25))
     eventually({}, function() return c:children(ROOT .. "/Status") end)
@@ -171,18 +173,19 @@ describe("tasks", function()
   it_can("be taken over, with the progress, from a worker that dies", function()
     local seen = {}
     local function job(task)
-      seen[#seen + 1] = { task.held._client.id, task.tries, task.progress }
+      local attempt = { task.held._client.id, task.tries, task.progress }
       assert(task:report(task.held._client.id .. " was here"))
+      seen[#seen + 1] = attempt
       endless(task)
     end
     local ann = worker("ann", { handlers = { job = job } })
     assert(tasks:submit("job"))
-    eventually({ ann = 1 }, shares)
+    eventually(1, function() return #seen end)
     worker("bob", { handlers = { job = job } })
     server:expire(ann.client)
     ann.tasks:close()
-    eventually({ bob = 1 }, shares)
-    assert.same({ { "ann", 1, "" }, { "bob", 2, "ann was here" } }, seen)
+    eventually({ { "ann", 1, "" }, { "bob", 2, "ann was here" } }, function() return seen end)
+    assert.same({ bob = 1 }, shares())
   end)
 
   it_can("count the LOST of another lock as an attempt", function()
