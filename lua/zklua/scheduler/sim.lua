@@ -76,6 +76,7 @@ function M.new(options)
     end
     local busy = guard and guard.enter()
     waits.expire(world.time)
+    waits.polling()
     waits.polled()
     if busy then
       guard.accuse(waits.next())

@@ -155,7 +155,7 @@ local function new(options, outer)
   local function defer()
     if not deferred then
       deferred = true
-      uv.idle_start(idle, nothing)
+      uv.idle_start(idle, waits.polling)
       uv.check_start(check, on_check)
       changed()
     end
@@ -382,6 +382,7 @@ local function new(options, outer)
   -- libuv cannot poll only some handles, so the sockets are read directly if the program has any.
   local function poll_for_daemons()
     for _ = 1, REFRESH_POLLS do
+      waits.polling()
       if scheduler._avoids_loop then
         scheduler._read_sockets()
       else

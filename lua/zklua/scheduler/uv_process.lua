@@ -120,7 +120,6 @@ end
 local function after_input(scheduler, fn)
   scheduler.background(function()
     scheduler.sleep(0)
-    scheduler.sleep(0)
     fn()
   end)
 end

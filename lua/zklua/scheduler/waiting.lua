@@ -54,6 +54,7 @@ function M.attach(scheduler, host)
   local waits = { turning = false }
   local ready, head, tail = {}, 1, 1 -- coroutines that may run, in order
   local later, later_count = {}, 0 -- coroutines that run after the next poll
+  local polled_count = 0 -- how many of them were there when the present poll began
   local postponed = {} -- ready coroutines that a run of the daemons has left, in order
   local alone -- while `run_alone` lasts: who may run besides the daemons
   local daemons = setmetatable({}, { __mode = "k" }) -- coroutine -> whether `daemon` has started its present work
@@ -164,14 +165,21 @@ function M.attach(scheduler, host)
     return #postponed
   end
 
+  --- A poll begins. It may miss input that arrives from now on, so a later `sleep(0)` waits for the next one.
+  function waits.polling()
+    polled_count = later_count
+  end
+
   --- The scheduler has polled: who gave way for that is ready.
   function waits.polled()
-    for i = 1, later_count do
+    for i = 1, polled_count do
       ready[tail] = later[i]
       tail = tail + 1
-      later[i] = nil
     end
-    later_count = 0
+    for i = 1, later_count do
+      later[i] = later[i + polled_count]
+    end
+    later_count, polled_count = later_count - polled_count, 0
   end
 
   local function wake(event, woken)
@@ -334,7 +342,7 @@ function M.attach(scheduler, host)
   --- Like `sleep(0)` in a coroutine of this scheduler, which then runs before the others that have called that.
   function waits.await_poll()
     later_count = later_count + 1
-    table.insert(later, 1, (running()))
+    table.insert(later, polled_count + 1, (running()))
     yield(WAIT)
   end
 

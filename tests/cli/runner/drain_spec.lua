@@ -85,6 +85,31 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
       expect("returned true", "a0 b0 c0")
     end)
 
+    -- The event loop does not poll between the signal and the job's end.
+    local SIGNALS = [[local uv = require "luv"
+      local function signal() assert(c:exists("/")) uv.kill(uv.os_getpid(), "sigterm") end
+      local function fails() signal() return nil, "terminated" end
+    ]]
+
+    it("does not count a failure of an item whose signal is still unread", function()
+      start(SIGNALS .. "each(3600, fails)")
+      expect("returned true", "a0 b0 c0")
+    end)
+
+    it("does not count a failure of a task whose signal is still unread", function()
+      assert(c:tasks("/app"):submit("job"))
+      start(SIGNALS .. [[c:tasks("/app"):work({ drain = 3600, settle = 0, handlers = { job = fails } })]])
+      expect("", "a0 b0 c0")
+      local task = assert(c:tasks("/app"):list())[1]
+      assert.same({ "waiting", 0 }, { task.state, task.tries })
+    end)
+
+    it("does not lose a signal that is still unread when the work ends", function()
+      start(SIGNALS .. [[zk.spawn(require("zklua.task.drain"), zk.runtime, 3600, function() end, signal):wait()
+        print(zk.sleep(5))]])
+      expect("CANCELLED", "a0 b0 c0")
+    end)
+
     local ABORTS = [[local aborts = { "sh", "-c",
       'trap "exit 0" TERM; echo started >&2; while sleep 0.02 || :; do :; done' }
     ]]

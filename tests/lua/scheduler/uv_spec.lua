@@ -40,6 +40,30 @@ describe("the scheduler uv", function()
     assert.is_false(event:wait(scheduler.now() + 0.01))
   end)
 
+  it("reads pending input during a sleep of zero, also in a task that other input has woken", function()
+    local scheduler, reads, seen = schedulers.new(), 0, {}
+    local woken, done = scheduler.event(), scheduler.event()
+    local input = uv.new_async(function()
+      scheduler._enter()
+      reads = reads + 1
+      woken:set()
+      scheduler._leave()
+    end)
+    scheduler.spawn(function()
+      input:send()
+      woken:wait()
+      for i = 1, 3 do
+        input:send()
+        scheduler.sleep(0)
+        seen[i] = reads
+      end
+      scheduler._close(input)
+      done:set()
+    end)
+    assert.is_true(done:wait())
+    assert.same({ 2, 3, 4 }, seen)
+  end)
+
   it("refuses to wait inside a callback of the loop", function()
     local scheduler = schedulers.new()
     local mode, reason, failure
