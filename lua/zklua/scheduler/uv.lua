@@ -382,13 +382,12 @@ local function new(options, outer)
   -- libuv cannot poll only some handles, so the sockets are read directly if the program has any.
   local function poll_for_daemons()
     for _ = 1, REFRESH_POLLS do
-      waits.polling()
       if scheduler._avoids_loop then
         scheduler._read_sockets()
       else
         run_loop("nowait")
       end
-      waits.polled()
+      waits.polled(true)
       waits.expire(now())
       if waits.run(true) == 0 then
         return true

@@ -54,7 +54,7 @@ function M.attach(scheduler, host)
   local waits = { turning = false }
   local ready, head, tail = {}, 1, 1 -- coroutines that may run, in order
   local later, later_count = {}, 0 -- coroutines that run after the next poll
-  local polled_count = 0 -- how many of them were there when the present poll began
+  local polled_count = 0 -- how many of them were there when the current poll began
   local postponed = {} -- ready coroutines that a run of the daemons has left, in order
   local alone -- while `run_alone` lasts: who may run besides the daemons
   local daemons = setmetatable({}, { __mode = "k" }) -- coroutine -> whether `daemon` has started its present work
@@ -170,16 +170,23 @@ function M.attach(scheduler, host)
     polled_count = later_count
   end
 
-  --- The scheduler has polled: who gave way for that is ready.
-  function waits.polled()
-    for i = 1, polled_count do
-      ready[tail] = later[i]
-      tail = tail + 1
+  --- The poll has ended: the coroutines that slept before it began are ready.
+  ---@param only_daemons boolean|nil  for a refresh, which may have read no signals: wakes all daemons instead
+  function waits.polled(only_daemons)
+    local count, before = later_count, polled_count
+    later_count, polled_count = 0, 0
+    for i = 1, count do
+      local co = later[i]
+      later[i] = nil
+      if only_daemons and daemons[co] or not only_daemons and i <= before then
+        ready[tail] = co
+        tail = tail + 1
+      else
+        later_count = later_count + 1
+        later[later_count] = co
+        polled_count = i <= before and later_count or polled_count
+      end
     end
-    for i = 1, later_count do
-      later[i] = later[i + polled_count]
-    end
-    later_count, polled_count = later_count - polled_count, 0
   end
 
   local function wake(event, woken)
@@ -339,7 +346,7 @@ function M.attach(scheduler, host)
     give_way()
   end
 
-  --- Like `sleep(0)` in a coroutine of this scheduler, which then runs before the others that have called that.
+  --- Like `sleep(0)` in a coroutine of this scheduler, which then runs before the others that await that poll.
   function waits.await_poll()
     later_count = later_count + 1
     table.insert(later, polled_count + 1, (running()))

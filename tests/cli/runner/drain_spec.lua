@@ -91,12 +91,21 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
       local function fails() signal() return nil, "terminated" end
     ]]
 
-    it("does not count a failure of an item whose signal is still unread", function()
+    it("does not count an item's failure while SIGTERM is unread", function()
       start(SIGNALS .. "each(3600, fails)")
       expect("returned true", "a0 b0 c0")
     end)
 
-    it("does not count a failure of a task whose signal is still unread", function()
+    it("does not count it either if another task reads the sockets directly meanwhile", function()
+      start(SIGNALS .. [[each(3600, function()
+        signal()
+        zk.spawn(zk.runtime.scheduler.refresher.poll)
+        return nil, "terminated"
+      end)]])
+      expect("returned true", "a0 b0 c0")
+    end)
+
+    it("does not count a task's failure while SIGTERM is unread", function()
       assert(c:tasks("/app"):submit("job"))
       start(SIGNALS .. [[c:tasks("/app"):work({ drain = 3600, settle = 0, handlers = { job = fails } })]])
       expect("", "a0 b0 c0")

@@ -40,7 +40,7 @@ describe("the scheduler uv", function()
     assert.is_false(event:wait(scheduler.now() + 0.01))
   end)
 
-  it("reads pending input during a sleep of zero, also in a task that other input has woken", function()
+  it("reads pending input during sleep(0), also in a task that other input has woken", function()
     local scheduler, reads, seen = schedulers.new(), 0, {}
     local woken, done = scheduler.event(), scheduler.event()
     local input = uv.new_async(function()
