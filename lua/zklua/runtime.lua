@@ -186,16 +186,18 @@ end
 --- An object for something to hold. Once it has been collected, fn() is called by the next task
 --- that waits, whatever for. It must not wait itself.
 function Runtime:when_dropped(fn)
-  local dropped = self.dropped
   return finalizer(function()
-    dropped[#dropped + 1] = fn
+    table.insert(self.dropped, fn)
   end)
 end
 
--- More may come at any time. Nothing is said of what cannot be done, as in the child of a fork.
-local function clean_up(dropped)
-  while dropped[1] do
-    pcall(table.remove(dropped))
+-- A finalizer may append between any two instructions, so the list is replaced, never shortened.
+-- Errors, as in the child of a fork, are ignored.
+local function clean_up(self)
+  local dropped = self.dropped
+  self.dropped = {}
+  for _, fn in ipairs(dropped) do
+    pcall(fn)
   end
 end
 
@@ -321,7 +323,7 @@ function Runtime:waiter(what)
     self.wait_count = self.wait_count + 1
   end
   if self.dropped[1] then
-    clean_up(self.dropped)
+    clean_up(self)
   end
   if self.interrupted and not self.scheduler.interrupted() then
     self.interrupted, self.main.message, self.main.code = false, nil, false

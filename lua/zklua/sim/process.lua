@@ -59,21 +59,19 @@ end
 -- The collector comes when it likes, and no two runs alike. So what hangs on a collection waits
 -- until somebody asks for it.
 local function add_finalizer(self)
-  local count, dying = 0, self.dying
+  local count = 0
   return function(fn)
     count = count + 1
     local number = count
     return finalizer(function()
-      dying[#dying + 1] = { number = number, fn = fn }
+      table.insert(self.dying, { number = number, fn = fn })
     end)
   end
 end
 
 local function finalize(self)
-  local dying = {}
-  for i = #self.dying, 1, -1 do
-    dying[i], self.dying[i] = self.dying[i], nil
-  end
+  local dying = self.dying
+  self.dying = {} -- a finalizer may append between any two instructions
   table.sort(dying, function(a, b)
     return a.number < b.number
   end)

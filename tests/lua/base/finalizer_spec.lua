@@ -52,6 +52,58 @@ describe("a finalizer", function()
   end)
 end)
 
+-- A program that runs the collector before each instruction of `work` in turn, with the garbage of `prepare`.
+local INTERRUPTING = [[
+  local zk = require("zklua")
+  local finalizer = require("zklua.base.finalizer")
+  if jit then
+    jit.off() -- compiled code calls no hook
+  end
+  local made, done = 0, 0
+  local function count()
+    done = done + 1
+  end
+  %s
+  local limit = 0
+  repeat
+    limit = limit + 1
+    local garbage, left = { prepare() }, limit
+    debug.sethook(function()
+      left = left - 1
+      if left == 0 then
+        garbage = nil
+        collectgarbage()
+      end
+    end, "", 1)
+    work()
+    debug.sethook()
+  until garbage
+  collectgarbage()
+  zk.pause()
+  zk.pause()
+  print(limit > 50, made - done)
+  os.exit(0)]]
+
+describe("a finalizer between any two instructions", function()
+  local function check(functions)
+    assert.same({ "true\t0\n", 0 }, { child.run(INTERRUPTING:format(functions), "memory:", 60) })
+  end
+
+  it("does not stop the cleanup of dropped objects", function()
+    check([[
+      local function prepare()
+        made = made + 2
+        zk.runtime:when_dropped(count)
+        collectgarbage()
+        return zk.runtime:when_dropped(count)
+      end
+      local function work()
+        zk.runtime:waiter("test")
+        zk.runtime:waiter("test")
+      end]])
+  end)
+end)
+
 describe("a program on LuaJIT", function()
   it("is told when its collector never pauses, which can stop it for ever", function()
     local warning = rawget(_G, "jit") and "can make LuaJIT hang in any loop over pairs; use" or "^$"
