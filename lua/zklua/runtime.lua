@@ -4,7 +4,7 @@ local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
-local finalizer = require "zklua.base.finalizer"
+local finalizers = require "zklua.task.finalizers"
 local handlers = require "zklua.base.handlers"
 local in_finalizer = require "zklua.base.in_finalizer"
 local in_order = require "zklua.base.in_order"
@@ -183,23 +183,7 @@ end
 
 -- Tasks ----------------------------------------------------------------------
 
---- An object for something to hold. Once it has been collected, fn() is called by the next task
---- that waits, whatever for. It must not wait itself.
-function Runtime:when_dropped(fn)
-  return finalizer(function()
-    table.insert(self.dropped, fn)
-  end)
-end
-
--- A finalizer may append between any two instructions, so the list is replaced, never shortened.
--- Errors, as in the child of a fork, are ignored.
-local function clean_up(self)
-  local dropped = self.dropped
-  self.dropped = {}
-  for _, fn in ipairs(dropped) do
-    pcall(fn)
-  end
-end
+Runtime.when_dropped, Runtime.postpones = finalizers.when_dropped, finalizers.postpones
 
 -- Functions in C that a wait can leave.
 local OPEN = { [pcall] = true, [xpcall] = true, [dofile] = true }
@@ -323,7 +307,7 @@ function Runtime:waiter(what)
     self.wait_count = self.wait_count + 1
   end
   if self.dropped[1] then
-    clean_up(self)
+    finalizers.clean_up(self)
   end
   if self.interrupted and not self.scheduler.interrupted() then
     self.interrupted, self.main.message, self.main.code = false, nil, false
@@ -356,11 +340,6 @@ end
 --- Whether the running code can wait. Where it cannot, a call that ends a hold leaves its requests to the background.
 function Runtime:can_wait()
   return not unsafe_place(self) and self.scheduler.waiting() ~= nil and self:current() ~= nil
-end
-
---- In a finalizer, leaves fn(...) to a task and returns true. For calls that use `pairs`: see base/finalizer.lua.
-function Runtime:postpones(fn, ...)
-  return in_finalizer() and self:spawn(fn, ...) ~= nil
 end
 
 --- Raises unless the running code can wait. A call that ends a hold and needs the server's answer begins with this.
