@@ -168,7 +168,8 @@ local zk = {}
 --- Streams, live values and caches are invisible to other clients. They are closed some time after they become
 --- unreachable.
 ---
---- Do not call the library from a finalizer.
+--- A finalizer may call only `zk.spawn` and the calls that end a *hold* or a membership. They take effect when the
+--- program next waits, or soon after on the event loop.
 ---
 --- ### Shared tables are read-only
 ---

@@ -103,6 +103,7 @@ function M.new(options)
     lets_spin = nil, -- see break_spin
     on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do
+    cleaner = nil, -- the coroutine that runs them now, or the main task
   }, Runtime)
   self.scheduler = options.scheduler
     or (options.schedulers or require("zklua.scheduler.uv")).new({
@@ -124,6 +125,9 @@ function M.new(options)
   self.main = tasks.new(self, "main")
   self.scheduler.on_gone = function(visitor)
     self:forget(visitor)
+  end
+  self.scheduler.on_interjection = function()
+    self:clean_up()
   end
   self.scheduler.on_exit = function(done)
     self:leave(done)
@@ -184,6 +188,7 @@ end
 -- Tasks ----------------------------------------------------------------------
 
 Runtime.when_dropped, Runtime.postpones = finalizers.when_dropped, finalizers.postpones
+Runtime.clean_up = finalizers.clean_up
 
 -- Functions in C that a wait can leave.
 local OPEN = { [pcall] = true, [xpcall] = true, [dofile] = true }
@@ -268,7 +273,9 @@ end
 --- The running task; the main thread is one. Nil where nothing can wait.
 function Runtime:current()
   local co, main = running()
-  if main or not co then
+  if self.cleaner == (co or self.main) then
+    return nil
+  elseif main or not co then
     return self.main
   end
   local waiter = self.tasks[co] or self.scheduler.waiting() and waiter_in(self, co)
@@ -307,7 +314,7 @@ function Runtime:waiter(what)
     self.wait_count = self.wait_count + 1
   end
   if self.dropped[1] then
-    finalizers.clean_up(self)
+    self:clean_up()
   end
   if self.interrupted and not self.scheduler.interrupted() then
     self.interrupted, self.main.message, self.main.code = false, nil, false
@@ -359,6 +366,7 @@ end
 --- The host has ended a coroutine of its own, perhaps in the middle of a wait: nothing of it cleans
 --- up any more.
 function Runtime:forget(visitor)
+  self:clean_up() -- it may acknowledge an item that would now be released
   local task = self.tasks[visitor]
   if task then
     self.tasks[visitor] = nil
@@ -399,6 +407,9 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
+  if self:postpones(self.scheduler.spawn, body, self, task, fn, ...) then
+    return task
+  end
   local starter = self.has_causes and self:current()
   if starter then
     task.cause = starter.cause -- see session/messages.lua

@@ -88,6 +88,8 @@ function Client:names_below(path, options) end
 ---@field burst number|nil  seconds spent starting children since the loop has polled
 ---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
 ---@field kept zklua.CatchUp|nil
+---@field dropped function[]  see task/finalizers.lua
+---@field cleaner thread|zklua.Task|nil
 ---@field main zklua.Task
 ---@field tasks table<any, zklua.Task>  by coroutine or visitor
 ---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
@@ -482,6 +484,7 @@ function Task:on_end(fn) end
 ---@field sleep fun(seconds: number)
 ---@field spawn fun(fn: function, ...)
 ---@field run_last fun()|nil
+---@field interject fun()
 ---@field daemon fun(fn: function, ...)
 ---@field background fun(fn: function, ...)|nil
 ---@field refresher zklua.Refresher|nil

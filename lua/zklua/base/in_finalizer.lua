@@ -10,6 +10,8 @@ return function()
     return is_collecting == nil -- since Lua 5.4.4, a finalizer gets no answer
   elseif jit then
     return not pcall(jit.off, nothing) -- LuaJIT refuses this only in a finalizer
+  elseif coroutine.isyieldable() then
+    return false -- no finalizer is on this stack, and searching it would allocate
   end
   local level, info = 1, nil
   repeat

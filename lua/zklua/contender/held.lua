@@ -353,7 +353,9 @@ function Held:_drop()
 end
 
 function Held:release()
-  if self._released then
+  if self._client.runtime:postpones(Held.release, self) then
+    return true
+  elseif self._released then
     return reentry.release_again(self)
   end
   self._released = true

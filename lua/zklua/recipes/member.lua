@@ -348,6 +348,9 @@ end
 --- Deletes the node and stops recreating it. If it cannot wait for the server, the deletion follows in the background.
 ---@return true|nil, string|nil message, string|nil code
 function Member:close()
+  if self._client.runtime:postpones(self.close, self) then
+    return true
+  end
   self:_stop()
   local client, removal = self._client, self._removal
   self._removal = nil

@@ -364,7 +364,8 @@ end
 
 --- Wakes whoever takes from this handle with CLOSED; the queue and other handles go on.
 function Queue:close()
-  return self._closed:set(("CLOSED: this handle of queue %s was closed"):format(self._place.items))
+  return self._place.client.runtime:postpones(self.close, self)
+    or self._closed:set(("CLOSED: this handle of queue %s was closed"):format(self._place.items))
 end
 
 colon(Queue, "queue")

@@ -325,6 +325,9 @@ end
 
 --- Stops what this handle works on, and leaves it to others.
 function Tasks:close()
+  if self._client.runtime:postpones(self.close, self) then
+    return true
+  end
   for _, share in ipairs(self._working) do
     share:close()
   end

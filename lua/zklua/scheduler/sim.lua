@@ -132,6 +132,11 @@ function M.new(options)
     end,
   })
 
+  --- Spawns `on_interjection` soon.
+  function scheduler.interject()
+    scheduler.spawn(scheduler.on_interjection)
+  end
+
   --- The process is gone, as by kill -9: nothing of it ever runs again, and its peers read that.
   function scheduler.stop()
     if not scheduler.stopped then

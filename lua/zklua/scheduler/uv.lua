@@ -453,6 +453,25 @@ local function new(options, outer)
     waits.start(false, fn, ...)
   end
 
+  local bell
+  bell = uv.new_async(function()
+    uv.unref(bell)
+    enter()
+    scheduler.spawn(scheduler.on_interjection)
+    finish()
+  end)
+  uv.unref(bell)
+  scheduler._handles[bell] = true
+
+  --- Spawns `on_interjection` soon. It touches no state of the scheduler, so a finalizer may call it.
+  function scheduler.interject()
+    if not scheduler.stopped then
+      uv.ref(bell)
+      uv.async_send(bell)
+      changed()
+    end
+  end
+
   scheduler.run_last = not outer.turn and waits.run_last or nil -- see session/messages.lua
 
   refresher = refreshers.new(scheduler, waits, run_daemons, options.on_warning or nothing)

@@ -548,6 +548,10 @@ function Connection:close(timeout)
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
   if self.runtime:postpones(self.close, self, timeout) then
     return true
+  end
+  self.runtime:clean_up() -- it may add to `promised`, or close this connection
+  if self.closed then
+    return true
   elseif not self.runtime:can_wait() and not self.promised:empty() then
     return self.runtime:spawn(self.close, self, timeout) ~= nil
   elseif not self.runtime:can_wait() then

@@ -169,7 +169,9 @@ end
 ---@param message string
 ---@param options { log: function|nil }|false|nil  of the client that it belongs to
 function messages.log(runtime, level, message, options)
-  if not options then
+  if runtime:postpones(messages.log, runtime, level, message, options) then
+    return
+  elseif not options then
     for _, fn in ipairs(write_and_find_loggers(runtime, level, message)) do
       start(runtime, nil, false, function()
         local ok, failure = pcall(fn, level, message)

@@ -1,30 +1,57 @@
 --- The work that finalizers leave to a runtime.
+---
+--- The collector can run between any two instructions, also in the scheduler. So a finalizer only appends to
+--- `runtime.dropped`. The next call that may wait runs that list, at a place that counts as unable to wait.
 local finalizer = require "zklua.base.finalizer"
 local in_finalizer = require "zklua.base.in_finalizer"
+local unpack = require("zklua.base.compat").unpack
+
+local running = coroutine.running
 
 local M = {}
 
---- An object for something to hold. Once it has been collected, fn() is called by the next task
---- that waits, whatever for. It must not wait itself.
-function M.when_dropped(self, fn)
+--- Runs what finalizers have left. Errors, as in the child of a fork, are ignored.
+---@param runtime zklua.Runtime
+function M.clean_up(runtime)
+  if runtime.dropped[1] and not runtime.cleaner then
+    local dropped = runtime.dropped
+    runtime.dropped = {} -- removing entries would race with a finalizer
+    runtime.cleaner = running() or runtime.main
+    for _, fn in ipairs(dropped) do
+      pcall(fn)
+    end
+    runtime.cleaner = nil
+  end
+end
+
+--- Returns an object whose collection leaves fn() to `clean_up`. It must not wait.
+---@param runtime zklua.Runtime
+---@param fn function
+---@return any guard
+function M.when_dropped(runtime, fn)
   return finalizer(function()
-    table.insert(self.dropped, fn)
+    table.insert(runtime.dropped, fn)
   end)
 end
 
---- In a finalizer, leaves fn(...) to a task and returns true. For calls that use `pairs`: see base/finalizer.lua.
-function M.postpones(self, fn, ...)
-  return in_finalizer() and self:spawn(fn, ...) ~= nil
-end
-
--- A finalizer may append between any two instructions, so the list is replaced, never shortened.
--- Errors, as in the child of a fork, are ignored.
-function M.clean_up(self)
-  local dropped = self.dropped
-  self.dropped = {}
-  for _, fn in ipairs(dropped) do
-    pcall(fn)
+--- In a finalizer, leaves fn(...) to `clean_up`, has the event loop run that soon, and returns true.
+---@param runtime zklua.Runtime
+---@param fn function
+---@param ... any
+---@return boolean
+function M.postpones(runtime, fn, ...)
+  if not in_finalizer() then
+    return false
   end
+  local arguments, count = { ... }, select("#", ...)
+  table.insert(runtime.dropped, function()
+    local ok, message = pcall(fn, unpack(arguments, 1, count))
+    if not ok then
+      runtime:report(message, tostring(message))
+    end
+  end)
+  runtime.scheduler.interject()
+  return true
 end
 
 return M

@@ -34,6 +34,14 @@ describe("a finalizer", function()
     end
   end)
 
+  it("starts its task in a program that only runs the event loop", function()
+    assert.same({ "started\n", 0 }, { child.run([[
+      local zk = require("zklua")
+      require("zklua.base.finalizer")(function() zk.spawn(print, "started") end)
+      collectgarbage()
+      require("luv").run()]], "memory:", 10) })
+  end)
+
   -- On LuaJIT a `pairs` that was compiled and has not ended often enough since never ends there.
   it("lets the collector return, whatever was compiled before", function()
     local output, status = child.run([[
@@ -100,6 +108,18 @@ describe("a finalizer between any two instructions", function()
       local function work()
         zk.runtime:waiter("test")
         zk.runtime:waiter("test")
+      end]])
+  end)
+
+  it("starts its task, and loses no other", function()
+    check([[
+      local function prepare()
+        made = made + 3
+        return finalizer(function() zk.spawn(count) end)
+      end
+      local function work()
+        zk.spawn(count)
+        zk.spawn(count):wait()
       end]])
   end)
 end)

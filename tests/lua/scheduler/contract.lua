@@ -191,6 +191,17 @@ return function(describe, it, assert, host)
         end)
         assert.is_true(done:wait(s.now() + DEADLINE))
       end))
+
+      it("runs on_interjection soon after interject, never inside it", with(function(s)
+        local done, has_run = s.event(), false
+        function s.on_interjection()
+          has_run = true
+          done:set()
+        end
+        s.interject()
+        assert.is_false(has_run)
+        assert.is_true(done:wait(s.now() + DEADLINE))
+      end))
     end)
 
     describe("sleep", function()

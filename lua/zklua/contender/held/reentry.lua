@@ -10,10 +10,12 @@ local Inner = {}
 ---@return true|nil, string|nil message, string|nil code
 function Inner:release()
   local outer = self._outer
-  if self._released then
+  local client = outer._client ---@type zklua.Client
+  if client.runtime:postpones(self.release, self) then
+    return true
+  elseif self._released then
     if not (outer._over or outer._has_warned) then
       outer._has_warned = true
-      local client = outer._client ---@type zklua.Client
       client.connection:log("warning", ("%s %s is still held: an inner hold was released twice, which counts "
         .. "once. Release each result of acquire"):format(outer._of.what, outer._of.path))
     end
@@ -39,7 +41,7 @@ colon(Inner, "held")
 ---@param held table
 ---@return true|nil, string|nil message, string|nil code
 function reentry.release_once(held)
-  if held._released then
+  if held._released or held._client.runtime:postpones(reentry.release_once, held) then
     return true
   end
   return held:release()

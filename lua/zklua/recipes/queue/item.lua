@@ -178,7 +178,9 @@ end
 ---@return true|nil, string|nil message, string|nil code
 local function finish(item, what, step)
   local runtime = item._client.runtime
-  if item._node.is_orphan then
+  if runtime:postpones(finish, item, what, step) then
+    return true
+  elseif item._node.is_orphan then
     return item:_drop() -- logs and returns LOST
   elseif item._over or item._released or runtime:can_wait() and not item:_has_outlasted_request() then
     return step(acknowledge.conclude)
@@ -201,7 +203,7 @@ end
 ---@param options any
 ---@return true|nil, string|nil message, string|nil code
 function Item:release(options)
-  if options and self._client.runtime:postpones(self.release, self, options) then
+  if self._client.runtime:postpones(self.release, self, options) then
     return true
   end
   local delay = unleased_items.delay_of(self, options)

@@ -22,18 +22,50 @@ describe("a call that ends a hold", function()
     check(endings.PLACES.finalizer)
   end)
 
-  it("runs no loop over pairs in a finalizer, where LuaJIT can hang in one", function()
-    local loops = 0
-    local function count()
-      loops = loops + (debug.getinfo(2, "f").func == pairs and in_finalizer() and 1 or 0)
+  -- The collector may have interrupted the scheduler, and LuaJIT can hang in a loop over pairs there.
+  it("starts no task, sets no event and runs no loop over pairs in a finalizer", function()
+    local scheduler, calls = zk.runtime.scheduler, {}
+    local unsafe = { [pairs] = true, [scheduler.event().set] = true, [scheduler.spawn] = true,
+      [scheduler.daemon] = true, [scheduler.background] = true }
+    local function note()
+      calls[#calls + 1] = unsafe[debug.getinfo(2, "f").func] and in_finalizer() and debug.traceback() or nil
     end
     check(function(fn)
       local co = coroutine.create(fn) -- a finalizer itself runs without hooks
-      debug.sethook(co, count, "c")
+      debug.sethook(co, note, "c")
       endings.PLACES.finalizer(function() coroutine.resume(co) end)
       debug.sethook(co) -- LuaJIT has one hook for all coroutines
     end)
-    assert.equal(0, loops)
+    assert.equal("", table.concat(calls, "\n"))
+  end)
+
+  it("has ended it at the next call after a finalizer", patience.test(function()
+    local lock = zk.server():client():lock("/l")
+    local held = assert(lock:acquire())
+    endings.PLACES.finalizer(function() held:release() end)
+    assert(lock:acquire(30))
+    assert.is_false(held:valid())
+  end))
+
+  it("counts a release and its <close> once in a finalizer", patience.test(function()
+    local lock = zk.server():client():lock("/l", { reentrant = true })
+    local outer, inner = assert(lock:acquire()), assert(lock:acquire())
+    endings.PLACES.finalizer(function()
+      outer:release()
+      getmetatable(outer).__close(outer)
+    end)
+    zk.pause()
+    assert.is_true(inner:valid())
+  end))
+
+  it("reports an error of a call in a finalizer", function()
+    assert.error_matches(patience.test(function()
+      local queue = zk.server():client():queue("/q")
+      assert(queue:put("a"))
+      local item = assert(queue:take())
+      endings.PLACES.finalizer(function() item:release({ delay = "soon" }) end)
+      zk.pause()
+    end), "delay")
   end)
 
   it("works in a callback of luv", function()
@@ -57,20 +89,22 @@ describe("a call that ends a hold", function()
     assert.same({ true, false }, { inside, outside })
   end)
 
-  it("completes an acknowledgement before the client is closed", patience.test(function()
-    local server = zk.server()
-    for _, close in ipairs({ function(fn) fn() end, endings.PLACES.gsub }) do
-      local c = server:client()
-      assert(c:queue("/q"):put("a"))
-      local item = assert(c:queue("/q"):take())
-      endings.PLACES.gsub(function() assert(item:done()) end)
-      close(function() c:close() end)
-      while c:state() ~= "closed" do
-        zk.sleep(0.005)
+  for _, place in ipairs({ "gsub", "finalizer" }) do
+    it("completes an acknowledgement before the client is closed, in a " .. place, patience.test(function()
+      local server = zk.server()
+      for _, close in ipairs({ function(fn) fn() end, endings.PLACES.gsub, endings.PLACES.finalizer }) do
+        local c = server:client()
+        assert(c:queue("/q"):put("a"))
+        local item = assert(c:queue("/q"):take())
+        endings.PLACES[place](function() assert(item:done()) end)
+        close(function() c:close() end)
+        while c:state() ~= "closed" do
+          zk.sleep(0.005)
+        end
+        assert.same({}, server:client():children("/q"))
       end
-      assert.same({}, server:client():children("/q"))
-    end
-  end))
+    end))
+  end
 
   it("logs a refusal that comes in the background", patience.test(function()
     local logged = zk.channel()
