@@ -118,10 +118,18 @@ function Runtime:current() end
 ---@return boolean
 function Runtime:can_wait() end
 
+---@param runtime zklua.Runtime
 ---@param fn function
 ---@param ... any
 ---@return boolean
-function Runtime:postpones(fn, ...) end
+function Runtime.postpones(runtime, fn, ...) end
+
+---@param runtime zklua.Runtime
+---@param message any
+---@param trace string
+---@param task zklua.Task|nil
+---@param belongs_to_client boolean|nil
+function Runtime.report(runtime, message, trace, task, belongs_to_client) end
 
 ---@param what string
 function Runtime:must_wait(what) end
@@ -169,9 +177,10 @@ function Runtime:updater(fn, ...) end
 ---@param is_user_made boolean|nil
 function Runtime:event(is_user_made) end
 
+---@param runtime zklua.Runtime
 ---@param fn fun()
 ---@return userdata|table guard
-function Runtime:when_dropped(fn) end
+function Runtime.when_dropped(runtime, fn) end
 
 ---@param fn function
 ---@param ... any

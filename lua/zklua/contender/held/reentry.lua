@@ -41,7 +41,8 @@ colon(Inner, "held")
 ---@param held table
 ---@return true|nil, string|nil message, string|nil code
 function reentry.release_once(held)
-  if held._released or held._client.runtime:postpones(reentry.release_once, held) then
+  local client = held._client ---@type zklua.Client
+  if held._released or client.runtime:postpones(reentry.release_once, held) then
     return true
   end
   return held:release()
