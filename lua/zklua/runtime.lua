@@ -407,7 +407,7 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
-  if self:postpones(self.scheduler.spawn, body, self, task, fn, ...) then
+  if in_finalizer() and self:postpones(self.scheduler.spawn, body, self, task, fn, ...) then
     return task
   end
   local starter = self.has_causes and self:current()

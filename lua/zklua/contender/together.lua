@@ -61,7 +61,7 @@ end
 
 --- Those that are still held go, too, when one was lost.
 function Together:release()
-  if self._given_back or self._client.runtime:postpones(self.release, self) then
+  if self._client.runtime:postpones(self.release, self) or self._given_back then
     return true
   elseif not self._over then
     self:_end()

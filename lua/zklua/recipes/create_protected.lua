@@ -210,7 +210,7 @@ end
 
 ---@return true|nil ok, string|nil message, string|nil code
 function Node:delete()
-  if is_deleted(self) or self._client.runtime:postpones(self.delete, self) then
+  if self._client.runtime:postpones(self.delete, self) or is_deleted(self) then
     return true
   end
   self._deleted = true

@@ -179,14 +179,6 @@ function M.new(options)
     ngx.sleep(INSTANT)
   end
 
-  --- Spawns `on_interjection` soon, if nginx has a timer. It touches no state of the scheduler, so a finalizer may
-  --- call it.
-  function scheduler.interject()
-    pcall(ngx.timer.at, 0, function()
-      scheduler.daemon(scheduler.on_interjection)
-    end)
-  end
-
   crews.attach(scheduler, report)
   passing.attach(scheduler)
   visits.attach(scheduler)

@@ -39,6 +39,13 @@ function M.attach(scheduler)
     done()
   end
 
+  local is_interjected = false
+
+  --- Spawns `on_interjection` at the timer's next check. A finalizer may call it, even while the Lua state closes.
+  function scheduler.interject()
+    is_interjected = true
+  end
+
   local function let_go(gone)
     for _, visitor in ipairs(gone) do
       scheduler.on_gone(visitor)
@@ -79,6 +86,10 @@ function M.attach(scheduler)
       if timers.is_exiting and count > 0 then
         scheduler.on_exiting()
       end
+    end
+    if is_interjected then
+      is_interjected = false
+      scheduler.daemon(scheduler.on_interjection)
     end
     scheduler.find_ended(gone)
     if gone[1] then

@@ -48,6 +48,8 @@ function M.new(options)
     instructions_max = options.instructions_max, turns_max = options.turns_max,
   })
 
+  local is_interjected = false
+
   local turn -- forward
 
   local function turn_at(time)
@@ -87,6 +89,10 @@ function M.new(options)
     end
     if scheduler.strings then
       scheduler.strings.leave()
+    end
+    if is_interjected then
+      is_interjected = false
+      scheduler.spawn(scheduler.on_interjection)
     end
     if waits.busy() then
       turn_at(world.time + POLL + resumed * RESUMPTION)
@@ -132,9 +138,9 @@ function M.new(options)
     end,
   })
 
-  --- Spawns `on_interjection` soon.
+  --- Spawns `on_interjection` at the end of a turn. A finalizer may call it.
   function scheduler.interject()
-    scheduler.spawn(scheduler.on_interjection)
+    is_interjected = true
   end
 
   --- The process is gone, as by kill -9: nothing of it ever runs again, and its peers read that.

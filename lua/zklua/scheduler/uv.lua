@@ -453,21 +453,20 @@ local function new(options, outer)
     waits.start(false, fn, ...)
   end
 
-  local bell
-  bell = uv.new_async(function()
-    uv.unref(bell)
+  local interjection = uv.new_idle()
+  scheduler._handles[interjection] = true
+
+  local function start_interjection()
+    uv.idle_stop(interjection)
     enter()
     scheduler.spawn(scheduler.on_interjection)
     finish()
-  end)
-  uv.unref(bell)
-  scheduler._handles[bell] = true
+  end
 
-  --- Spawns `on_interjection` soon. It touches no state of the scheduler, so a finalizer may call it.
+  --- Spawns `on_interjection` in the next iteration of the loop. A finalizer may call it.
   function scheduler.interject()
     if not scheduler.stopped then
-      uv.ref(bell)
-      uv.async_send(bell)
+      uv.idle_start(interjection, start_interjection)
       changed()
     end
   end

@@ -546,11 +546,7 @@ function Connection:close(timeout)
   end
   self.session:check_process()
   timeout = timeout or math.min(self.timeout, CLOSE_TIMEOUT_MAX)
-  if self.runtime:postpones(self.close, self, timeout) then
-    return true
-  end
-  self.runtime:clean_up() -- it may add to `promised`, or close this connection
-  if self.closed then
+  if self.runtime:postpones(self.close, self, timeout) or self.closed then
     return true
   elseif not self.runtime:can_wait() and not self.promised:empty() then
     return self.runtime:spawn(self.close, self, timeout) ~= nil

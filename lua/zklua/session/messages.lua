@@ -3,6 +3,7 @@
 --- A client's own message goes to that client's function, and also to the default if the function waits or fails. Any
 --- other goes to the default and to the function of every open client. So no message depends on a function that the
 --- program's end could cut short.
+local in_finalizer = require "zklua.base.in_finalizer"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local tasks = require "zklua.task.task"
@@ -133,7 +134,7 @@ local function start(runtime, write, is_immediate, fn, ...)
       write()
     end
   end)
-  if runtime.scheduler.run_last and (is_immediate or runtime.scheduler.waiting() == "pump") then
+  if runtime.scheduler.run_last and (is_immediate or runtime.scheduler.waiting() == "pump") and not in_finalizer() then
     runtime.scheduler.run_last() -- the program may end without running the event loop again
     write_if_waiting()
   else
@@ -169,9 +170,7 @@ end
 ---@param message string
 ---@param options { log: function|nil }|false|nil  of the client that it belongs to
 function messages.log(runtime, level, message, options)
-  if runtime:postpones(messages.log, runtime, level, message, options) then
-    return
-  elseif not options then
+  if not options then
     for _, fn in ipairs(write_and_find_loggers(runtime, level, message)) do
       start(runtime, nil, false, function()
         local ok, failure = pcall(fn, level, message)

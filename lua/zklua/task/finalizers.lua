@@ -10,10 +10,10 @@ local running = coroutine.running
 
 local M = {}
 
---- Runs what finalizers have left. Errors, as in the child of a fork, are ignored.
+--- Runs what finalizers have left, but not inside a transaction of the host.
 ---@param runtime zklua.Runtime
 function M.clean_up(runtime)
-  if runtime.dropped[1] and not runtime.cleaner then
+  if runtime.dropped[1] and not (runtime.cleaner or runtime:in_transaction()) then
     local dropped = runtime.dropped
     runtime.dropped = {} -- removing entries would race with a finalizer
     runtime.cleaner = running() or runtime.main
@@ -24,7 +24,8 @@ function M.clean_up(runtime)
   end
 end
 
---- Returns an object whose collection leaves fn() to `clean_up`. It must not wait.
+--- Returns an object whose collection leaves fn() to `clean_up`. It must not wait, and its errors, as in the
+--- child of a fork, are ignored.
 ---@param runtime zklua.Runtime
 ---@param fn function
 ---@return any guard
@@ -35,12 +36,14 @@ function M.when_dropped(runtime, fn)
 end
 
 --- In a finalizer, leaves fn(...) to `clean_up`, has the event loop run that soon, and returns true.
+--- Elsewhere it runs `clean_up`, so that the caller cannot overtake an earlier call from a finalizer.
 ---@param runtime zklua.Runtime
 ---@param fn function
 ---@param ... any
 ---@return boolean
 function M.postpones(runtime, fn, ...)
   if not in_finalizer() then
+    M.clean_up(runtime)
     return false
   end
   local arguments, count = { ... }, select("#", ...)

@@ -255,6 +255,19 @@ function GROUPS.fibers()
     end)
   end
 
+  it("does not acknowledge a finalizer's item inside a later transaction", function()
+    local server = zk.server()
+    local queue, other = server:client():queue("/q"), server:client()
+    assert(queue:put("a"))
+    local item = assert(queue:take())
+    require("support.endings").PLACES.finalizer(function() item:done() end)
+    box.atomic(function() other:close() end)
+    assert(zk.timeout(WAIT, function()
+      while queue:size() ~= 0 and zk.sleep(0.001) do end
+    end))
+    server:close()
+  end)
+
   -- Each runs `job(1)` and then `job(2)`, and returns the failure of the first.
   local JOBS = {
     queue = function(own, job)

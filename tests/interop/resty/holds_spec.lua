@@ -72,6 +72,24 @@ local SERVER = [[
       else finish() end
     }
   }
+  location /finalizers {
+    content_by_lua_block {
+      local count, timers = 0, ngx.timer.pending_count()
+      local function add() count = count + 1 end
+      for _ = 1, 1500 do
+        getmetatable(newproxy(true)).__gc = function() require("resty.zklua").spawn(add) end
+      end
+      collectgarbage()
+      local are_free = ngx.timer.pending_count() < timers + 10
+      for _ = 1, 3000 do
+        if count < 1500 then
+          collectgarbage()
+          ngx.sleep(0.01)
+        end
+      end
+      ngx.print(count, " ", are_free)
+    }
+  }
   location /refused {
     access_by_lua_block {
       ngx.ctx.held = assert(require("shared").acquire())
@@ -201,6 +219,10 @@ describe("a hold of an nginx request #once", function()
       assert.same({ "", 200 }, { server:get(("/endings?place=%s&servers=%s"):format(place, zookeeper.connect_string)) })
     end)
   end
+
+  it("starts the tasks of finalizers without a further call, and takes no timer for each", function()
+    assert.same({ "1500 true", 200 }, { server:get("/finalizers") })
+  end)
 
   for _, kind in ipairs(KINDS) do
     it("is still held in the log phase, and is released there: " .. kind, function()

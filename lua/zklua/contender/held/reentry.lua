@@ -42,7 +42,7 @@ colon(Inner, "held")
 ---@return true|nil, string|nil message, string|nil code
 function reentry.release_once(held)
   local client = held._client ---@type zklua.Client
-  if held._released or client.runtime:postpones(reentry.release_once, held) then
+  if client.runtime:postpones(reentry.release_once, held) or held._released then
     return true
   end
   return held:release()
