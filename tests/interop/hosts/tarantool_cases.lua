@@ -257,11 +257,11 @@ function GROUPS.fibers()
 
   it("does not acknowledge a finalizer's item inside a later transaction", function()
     local server = zk.server()
-    local queue, other = server:client():queue("/q"), server:client()
+    local queue, unrelated = server:client():queue("/q"), server:client()
     assert(queue:put("a"))
     local item = assert(queue:take())
     require("support.endings").PLACES.finalizer(function() item:done() end)
-    box.atomic(function() other:close() end)
+    box.atomic(function() unrelated:close() end)
     assert(zk.timeout(WAIT, function()
       while queue:size() ~= 0 and zk.sleep(0.001) do end
     end))
