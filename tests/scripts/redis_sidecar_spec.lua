@@ -183,8 +183,11 @@ describe(SCRIPT .. " #once", function()
     a:start()
     becomes_primary(b)
     probe_until(function() return a:ask("GET key"):find("first") end, "replication")
+    replicates(b, a, "second") -- the stream of writes begins some time after the snapshot
+    us:eventually(function() return client:get(STATE):find("primary=" .. b.address, 1, true) end, "the record")
     b:kill()
     becomes_primary(a)
+    assert.matches("second", a:ask("GET key"))
   end)
 
   it("does not promote a Redis that has restarted empty, even if it is the only candidate", function()
