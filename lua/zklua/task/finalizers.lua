@@ -10,17 +10,31 @@ local running = coroutine.running
 
 local M = {}
 
+-- Calls each function that an earlier call has not started.
+---@param runtime zklua.Runtime
+---@param functions (function|false)[]
+local function run(runtime, functions)
+  runtime.cleaner = running() or runtime.main
+  for i, fn in ipairs(functions) do
+    if fn then
+      functions[i] = false
+      pcall(fn)
+    end
+  end
+  runtime.cleaner = nil
+end
+
 --- Runs what finalizers have left, but not inside a transaction of the host.
 ---@param runtime zklua.Runtime
 function M.clean_up(runtime)
   if runtime.dropped[1] and not (runtime.cleaner or runtime:in_transaction()) then
     local dropped = runtime.dropped
     runtime.dropped = {} -- removing entries would race with a finalizer
-    runtime.cleaner = running() or runtime.main
-    for _, fn in ipairs(dropped) do
-      pcall(fn)
+    local ok, message = pcall(run, runtime, dropped)
+    if not ok then -- the interpreter raises an error at Ctrl-C
+      run(runtime, dropped)
+      error(message, 0)
     end
-    runtime.cleaner = nil
   end
 end
 

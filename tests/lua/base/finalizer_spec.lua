@@ -124,6 +124,38 @@ describe("a finalizer between any two instructions", function()
   end)
 end)
 
+describe("the cleanup of dropped objects", function()
+  it("still works after the interpreter's error for Ctrl-C, at any instruction", function()
+    assert.same({ "true\t0\n", 0 }, { child.run([[
+      local runtime = require("zklua").runtime
+      if jit then
+        jit.off() -- compiled code calls no hook
+      end
+      local limit, faults = 0, 0
+      repeat
+        limit = limit + 1
+        local left, has_run = limit, false
+        runtime:when_dropped(os.time)
+        collectgarbage()
+        pcall(function()
+          debug.sethook(function()
+            left = left - 1
+            assert(left ~= 0, "interrupted!")
+          end, "", 1)
+          runtime:clean_up()
+          debug.sethook()
+        end)
+        left = left > 0 and math.huge or -1
+        debug.sethook()
+        runtime:when_dropped(function() has_run = true end)
+        collectgarbage()
+        runtime:waiter("test")
+        faults = faults + (has_run and runtime:can_wait() and 0 or 1)
+      until left > 0
+      print(limit > 20, faults)]], "memory:", 60) })
+  end)
+end)
+
 describe("a program on LuaJIT", function()
   it("is told when its collector never pauses, which can stop it for ever", function()
     local warning = rawget(_G, "jit") and "can make LuaJIT hang in any loop over pairs; use" or "^$"
