@@ -18,6 +18,7 @@
 #include "main/container/entrypoint.h"
 #include "main/interrupt.h"
 #include "main/launcher/zk_server.h"
+#include "main/lua_memory.h"
 #include "main/modules/library.h"
 #include "main/server/server.h"
 #include "main/shell_calls.h"
@@ -145,52 +146,6 @@ static int with_traceback(lua_State *L)
     return 1;
 }
 
-/* Freed when memory runs out, so that the error can be reported and the sessions closed. */
-#define RESERVE_SIZE ((size_t)2 * 1024 * 1024)
-static void *reserve;
-
-/* After a failure Lua collects garbage and tries again. Only a second failure raises an error. */
-static void *allocate(void *user, void *memory, size_t old_size, size_t size)
-{
-    static bool has_failed;
-    static size_t allocated; /* bytes since the reserve was freed or requested */
-    (void)user;
-    (void)old_size;
-    if (size == 0) {
-        free(memory);
-        return NULL;
-    }
-    void *block = realloc(memory, size);
-    if (block == NULL && has_failed) {
-        free(reserve);
-        reserve = NULL;
-        allocated = 0;
-    } else if (block != NULL && reserve == NULL && (allocated += size) > 2 * RESERVE_SIZE) {
-        reserve = malloc(RESERVE_SIZE); /* the program has caught the error and continues */
-        allocated = 0;
-    }
-    has_failed = block == NULL;
-    return block;
-}
-
-/* The memory of a Lua state that is closed goes with the process. */
-static void *allocate_at_the_end(void *user, void *memory, size_t old_size, size_t size)
-{
-    (void)user;
-    (void)old_size;
-    return size == 0 ? NULL : realloc(memory, size);
-}
-
-static void close_lua(lua_State *L)
-{
-#ifndef __SANITIZE_ADDRESS__ /* which would take it for leaks */
-    lua_setallocf(L, allocate_at_the_end, NULL);
-#else
-    (void)allocate_at_the_end;
-#endif
-    lua_close(L);
-}
-
 /* Whether all that the program has written has gone where it was to go; says so if not. A reader that
  * wants no more, as `head`, is none to tell. */
 static bool output_has_arrived(void)
@@ -245,8 +200,7 @@ int main(int argc, char **argv)
     }
     lua_State *L = luaL_newstate();
     if (L == NULL) return complain("cannot start Lua", strerror(ENOMEM));
-    reserve = malloc(RESERVE_SIZE);
-    lua_setallocf(L, allocate, NULL);
+    zkl_lua_memory_install(L);
     if (zkl_interrupt_install() != 0) return complain("cannot handle signals", strerror(errno));
     zkl_pipe_hooks.is_cancelled = zkl_interrupt_signal;
     zkl_stderr_is_cancelled = is_asked_to_end;
@@ -264,7 +218,7 @@ int main(int argc, char **argv)
     } else {
         status = (int)lua_tointeger(L, -1);
     }
-    close_lua(L);
+    zkl_lua_memory_close(L);
     zkl_stderr_flush();
 
     int signal = zkl_interrupt_signal();
