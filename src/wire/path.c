@@ -69,7 +69,9 @@ const char *zkl_path_check(struct zkl_slice path, bool sequential)
     size_t start = 1, at = 1; /* of the component, of the character */
     while (at < path.size) {
         size_t size = 1;
-        if (path.base[at] == '/') {
+        if (path.size - at >= 8 && are_plain(path.base + at)) {
+            size = 8;
+        } else if (path.base[at] == '/') {
             const char *wrong = check_component(path.base + start, at - start, false);
             if (wrong != NULL) return wrong;
             start = at + 1;
