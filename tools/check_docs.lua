@@ -134,7 +134,7 @@ for _, name in ipairs({
   "Client:is_closed",
   "Task:cut_short", "Task:interrupted", "Task:label", "Task:limit_of_scopes", "Task:on_end", "Task:park",
   "Task:hold_back", "Task:leases", "Task:sleep_until",
-  "Flag:on", "Held:extend", "Held:new", "Transaction:without_stats",
+  "Flag:on", "Held:extend", "Held:new", "Client:begin_reads", "Transaction:on_submit", "Transaction:without_stats",
 }) do
   INTERNAL[name] = true
 end

@@ -59,6 +59,11 @@ function Client:listings(list, options, stats_of) end
 ---@return zklua.ReadResult[]|nil, string|nil message, zklua.Code|nil
 function Client:read_parts(list, options, per_node) end
 
+---@param list string[][]
+---@param deadline number
+---@return fun(): zklua.ReadResult[]|nil
+function Client:begin_reads(list, deadline) end
+
 ---@param parent string
 ---@param names string[]|nil
 ---@param options zklua.CallOptions
@@ -396,6 +401,7 @@ function Session:on_end(fn, is_hold) end
 ---@field not_before number|nil
 ---@field armed_for number|nil
 ---@field detected_at number
+---@field gather fun(self: zklua.Driver)
 ---@field is_overdue fun(self: zklua.Driver): boolean
 ---@field is_closed_by_peer fun(self: zklua.Driver): boolean
 ---@field is_detecting fun(self: zklua.Driver): boolean

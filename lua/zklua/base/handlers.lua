@@ -28,6 +28,18 @@ function Handlers:empty()
   return self.next == self
 end
 
+--- Returns the first `count` of them.
+function Handlers:first(count)
+  local list, entry = {}, self.next
+  for i = 1, count do
+    if entry == self then
+      break
+    end
+    list[i], entry = entry.fn, entry.next
+  end
+  return list
+end
+
 --- `for fn in handlers:each() do`: those that are there now, less those taken off meanwhile.
 function Handlers:each()
   local last, entry = self.previous, self

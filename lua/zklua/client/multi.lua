@@ -14,6 +14,7 @@ local PLAIN_SEQUENTIAL = { [2] = true, [3] = true }
 ---@class zklua.Operations
 ---@field [integer] table
 ---@field omits_stats boolean|nil  the caller does not use the stats of new nodes
+---@field on_submit fun()|nil
 
 -- Returns the index of the create whose node is to be read for the transaction's time: if possible one with the
 -- client's default ACL, since another may forbid the read, and then one whose path is known. Returns nil if a result
@@ -84,6 +85,9 @@ function multi.send(session, task, operations, deadline, fail_fast, resolves_los
   local index, pending = wants_stats and not create2 and node_to_read(operations, session.connection.acl), nil
   if index and PLAIN[operations[index][5] or 0] then -- pipelined, so it costs no round trip
     pending = create_stat.begin_read(session, task, operations[index][2], deadline, fail_fast)
+  end
+  if operations.on_submit then
+    operations.on_submit()
   end
   local code, results, failed_at = session:await(task, xid)
   if not code and not failed_at and not are_results_of(operations, results) then

@@ -225,6 +225,23 @@ function M.attach(Client)
     return results
   end
 
+  --- Submits the gets of `read_parts` as one request, and returns a function that waits for their results. That returns
+  --- nil if the request has failed; `read_parts` then has the results or the reason.
+  ---@param list { [1]: "get", [2]: string }[]  not empty
+  ---@param deadline number
+  ---@return fun(): table[]|nil
+  function Client:begin_reads(list, deadline)
+    local session, task = self.connection.session, self.runtime:current()
+    local xid = session.core:multi_read(self.prefix and check_reads(self, list) or list, deadline, false)
+    local reply = xid and session:begin(task, xid)
+    return function()
+      if reply then
+        local code, results = session:settle(task, reply, xid)
+        return not code and session.alive and results or nil
+      end
+    end
+  end
+
   --- Lists the children of several nodes, in one request if the server allows it, else in the order given. Each result
   --- has a `listing` (see `Client:listing`), or the `code` NONODE or NOAUTH.
   ---@param list string[]  paths

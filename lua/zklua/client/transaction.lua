@@ -11,6 +11,8 @@ local repeatable = require "zklua.client.repeatable"
 local watches = require "zklua.session.watches"
 local wrong = require "zklua.base.wrong"
 
+local unpack = require("zklua.base.compat").unpack
+
 local Transaction = {}
 Transaction.__index = Transaction
 
@@ -30,19 +32,29 @@ function M.new(client)
   }, Transaction)
 end
 
+--- Returns a new transaction that begins with the operations of another, which are shared and must not change.
+function M.copy(original)
+  local operations = { unpack(original.operations) }
+  operations.omits_stats = original.operations.omits_stats
+  return setmetatable({ client = original.client, operations = operations, paths = { unpack(original.paths) },
+    guards = 0 }, Transaction)
+end
+
 local function add(self, path, sequential, operation)
   if self.committed then
     wrong("the transaction has already been committed")
   end
   paths.check(path, "path", sequential)
-  operation[2] = nodes.full_path(self.client, path, sequential)
-  self.operations[#self.operations + 1] = operation
-  self.paths[#self.paths + 1] = path
+  if self.client.prefix then
+    operation[2] = nodes.full_path(self.client, path, sequential)
+  end
+  local count = #self.paths + 1
+  self.operations[count], self.paths[count] = operation, path
   return self
 end
 
 local function version_of(options)
-  return check.options(options, VERSION).version or -1
+  return options ~= nil and check.options(options, VERSION).version or -1
 end
 
 function Transaction:create(path, data, options)
@@ -85,6 +97,15 @@ end
 ---@return zklua.Transaction
 function Transaction:without_stats()
   self.operations.omits_stats = true
+  return self
+end
+
+--- For the library's own transactions: `fn` is called when the commit has been submitted, and must not wait. The server
+--- handles the requests that it submits after the transaction, and in the same round trip.
+---@param fn fun()
+---@return zklua.Transaction
+function Transaction:on_submit(fn)
+  self.operations.on_submit = fn
   return self
 end
 

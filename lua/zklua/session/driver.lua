@@ -89,6 +89,7 @@ function M.new(runtime, core, transports, timeout, handler)
     output = nil, -- the writer's event of the session's link, while that is open
     takers = {}, -- of replies that the core has delivered, until they are set
     poked = false,
+    gathers = false, -- see `gather`
     ended = false,
     worked = false, -- there was a connection
     refusal = nil, -- why there is no login: a sentence
@@ -118,6 +119,20 @@ function Driver:poke()
     self.poked = true
     local event = self.output or self.event
     event:set()
+  end
+end
+
+local function flush(self)
+  self.gathers, self.poked = false, false
+  self:poke()
+end
+
+--- Delays the next write until the tasks that are ready now have run. Their requests then reach the server together,
+--- and can share an fsync.
+function Driver:gather()
+  if not self.gathers then
+    self.gathers, self.poked = true, true
+    self.scheduler.daemon(flush, self)
   end
 end
 
@@ -563,6 +578,9 @@ function Driver:write(link)
     else
       check_deadline(self)
       link.output:wait()
+      if self.gathers and link.output == self.output then -- the writer was ready before `gather`
+        link.output:wait()
+      end
     end
   end
 end

@@ -37,6 +37,11 @@ function Event:set(surplus)
   return true
 end
 
+--- Forgets a `set` that no task has waited for.
+function M.reset(event)
+  event.signalled = false
+end
+
 local function leave(self, place)
   if place == self.tail - 1 then
     self.queue[place] = nil
