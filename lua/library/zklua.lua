@@ -5067,6 +5067,12 @@ function Item:with(...) end
 ---
 --- The limit interrupts only waits. A function that computes or blocks beyond it, and then returns, still succeeds.
 ---
+--- #### Claiming the next item
+---
+--- After a successful attempt, a task claims its next item together with the acknowledgement, which saves round trips
+--- and an fsync. So it can have two items leased for a moment. It calls `fn` again only when the server has confirmed
+--- the acknowledgement. A worker that stops meanwhile requeues that next item in its position, and no attempt counts.
+---
 --- #### Stopping a worker
 ---
 --- * After `queue:close()`, `each` returns `true` when the items in progress are finished.

@@ -16,7 +16,8 @@
 ---
 --- `each` (pool.lua, worker.lua) repeats take and acknowledge, counts attempts (worker/attempt_counts.lua), records
 --- failures (worker/failures.lua), isolates crashes (worker/isolate.lua) and skips faulty items
---- (worker/faulty_items.lua). `remove` (remove.lua) deletes an item that has no claim.
+--- (worker/faulty_items.lua). It begins each take during the acknowledgement before it (`Consumer:reserve`), so a job
+--- takes two round trips and one fsync. `remove` (remove.lua) deletes an item that has no claim.
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
 --- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
@@ -210,7 +211,8 @@ local function consumer_of(self)
 end
 
 --- Takes the first item that is due and nobody works on, waiting at most `wait` seconds for one.
-function Queue:_take(options)
+---@param reserved zklua.QueueTake|nil  see pool.lua
+function Queue:_take(options, reserved)
   local client, deadline = self._client, self._client:deadline(options)
   local answered = client:answered(deadline)
   local item, message, code
@@ -220,7 +222,8 @@ function Queue:_take(options)
     end
     item, message, code = client.connection:enter("take")
     if item then
-      item, message, code = consumer_of(self):take(self._id, self._closed, deadline, answered, not self._lease)
+      item, message, code =
+        consumer_of(self):take(self._id, self._closed, deadline, answered, not self._lease, reserved)
     end
     if item then
       item, message, code = item:_unpack()

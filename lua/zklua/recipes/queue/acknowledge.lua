@@ -32,8 +32,7 @@ end
 local function delete(item, limit, how, id)
   local client, place, lease = item._client, item._place, item._lease
   local once = how.needs_proof and not lease.consumer.lacks_proofs
-  local transaction = client:transaction():without_stats():check(lease.worker)
-  generations.add_checks(transaction, place, lease.generation)
+  local transaction = generations.transaction(place, lease.generation, lease.worker)
   ids.delete(transaction:delete(item._node.path):delete(item._path), id)
   if item._counted then
     transaction:delete(item._counted)
@@ -48,6 +47,9 @@ local function delete(item, limit, how, id)
     end
   end
   item._is_unsure = true
+  if item._before_request then
+    item._before_request(true)
+  end
   local done, message, code, index =
     acl_copy.commit(transaction, { deadline = limit.deadline, repeatable = once or by_caller })
   item._is_unsure = errors.is_outcome_unknown(code)
@@ -130,6 +132,9 @@ local function try(item, limit, how, needs_look)
   if failure and item._node.session.alive then
     return nil, why, failure
   elseif needs_look then
+    if item._before_request then
+      item._before_request(false)
+    end
     local state, message, code = state_of(item, limit)
     if state ~= "held" then
       return state and state == "deleted", message, code

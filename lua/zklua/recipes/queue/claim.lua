@@ -14,6 +14,8 @@ local retry = require "zklua.contender.retry"
 local same = require "zklua.client.same_stat"
 local uuid = require "zklua.base.uuid"
 
+local EPHEMERAL = { ephemeral = true }
+
 ---@class zklua.QueueClaims
 ---@field client table
 ---@field place zklua.QueuePlace
@@ -21,16 +23,19 @@ local uuid = require "zklua.base.uuid"
 ---@field needs_acls boolean|nil  the items are deleted at once (`lease = false`), and may be requeued later
 ---@field private worker table|nil  a zklua.Ephemeral with `data` and `is_gone`
 ---@field private is_outdated boolean|nil  a check of the generation has failed
+---@field private has_failed boolean|nil  the last claim
 ---@field private queue_stat zklua.Stat|nil  of the last queue node that was seen
 ---@field private count integer  of calls to `make`
 local Claims = {}
 Claims.__index = Claims
 
+---@alias zklua.ClaimReading fun(): table[]|nil, string|nil, string|nil
+
 ---@class zklua.ClaimOutcome
 ---@field claims zklua.Ephemeral[]  that were made, one for each id from the first on
 ---@field taken string|nil  the name of an item that another consumer has claimed or removed
 ---@field lacks_ticket boolean|nil  another consumer has deleted the ticket
----@field reading zklua.Task|false|nil  reads their items
+---@field reading zklua.ClaimReading|false|nil  of their items
 ---@field is_stale boolean|nil  the queue was deleted, so the names are another queue's
 ---@field unreadable string|nil  the name of an item whose ACL forbids reading it
 
@@ -107,10 +112,11 @@ function Claims:find(names)
   end)
 end
 
---- Reads each item, its claim and its count of attempts, and then the parent of the ids.
+--- Requests each item, its claim and its count of attempts, and then the parent of the ids. Returns a function that
+--- waits for the results.
 ---@private
 ---@param claims zklua.Ephemeral[]
----@return table[]|nil results, string|nil message, string|nil code
+---@return zklua.ClaimReading
 function Claims:read(claims)
   local client, place, reads, limit = self.client, self.place, {}, { deadline = self.client:never(), fail_fast = false }
   for i, claim in ipairs(claims) do
@@ -121,15 +127,23 @@ function Claims:read(claims)
     reads[3 * i] = { "get", paths.child(place.tries, claim.name) }
   end
   reads[#reads + 1] = { "get", place.ids }
-  return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads, limit,
-    true)
+  local reply = client:begin_reads(reads, limit.deadline)
+  return function()
+    local results = reply()
+    if results then
+      return results
+    end
+    return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads, limit,
+      true)
+  end
 end
 
 --- Claims all of `names` or none, and deletes the consumer's ticket, in one transaction.
 ---@param names string[]
 ---@param consumer_ids string[]  one for each name
 ---@param ticket zklua.Ephemeral|nil
----@param is_assigned boolean|nil  a race is unlikely, so the read of the items is pipelined
+---@param is_assigned boolean|nil  a race is unlikely. Then, and unless the last claim has failed, the read of the items
+---  is pipelined
 ---@return zklua.ClaimOutcome|nil outcome, string|nil message, string|nil code
 function Claims:make(names, consumer_ids, ticket, is_assigned)
   local ready, message, code = self:prepare(consumer_ids[1])
@@ -140,18 +154,21 @@ function Claims:make(names, consumer_ids, ticket, is_assigned)
   end
   self.count = self.count + 1
   local client, place, worker, claims = self.client, self.place, self.worker --[[@as table]], {}
-  local transaction = client:transaction():without_stats():check(worker.path)
-  generations.add_checks(transaction, place, self.generation)
+  local transaction = generations.transaction(place, self.generation, worker.path)
   for i, name in ipairs(names) do
     claims[i] = self:node(name, self:proof(consumer_ids[i]))
-    transaction:create(claims[i].path, claims[i].proof, { ephemeral = true }):check(paths.child(place.items, name))
+    transaction:create(claims[i].path, claims[i].proof, EPHEMERAL):check(paths.child(place.items, name))
   end
   if ticket then
     transaction:delete(ticket.path)
   end
-  local reading, index = is_assigned and client.runtime:daemon(self.read, self, claims), nil
+  local reading, index
+  if is_assigned or not self.has_failed then
+    transaction:on_submit(function() reading = self:read(claims) end)
+  end
   message, code, index = select(2, transaction:commit({ deadline = client:never(), repeatable = by_caller }))
   local failed, outcome = transaction.paths[index], { claims = code and {} or claims, reading = not code and reading }
+  self.has_failed = code ~= nil
   if errors.is_outcome_unknown(code) then
     outcome.claims, message, code =
       retry.persist(client, worker.session, "while taking an item", self.find, self, names)
@@ -184,12 +201,8 @@ end
 ---@param consumer zklua.QueueConsumer
 ---@return zklua.OpenedItem[]|nil results, string|nil message, string|nil code
 function Claims:open(outcome, consumer_ids, consumer)
-  local client, place, opened, results, message, code = self.client, self.place, {}, nil, nil, nil
-  if outcome.reading then
-    results, message, code = select(2, assert(outcome.reading:wait()))
-  else
-    results, message, code = self:read(outcome.claims)
-  end
+  local client, place, opened = self.client, self.place, {}
+  local results, message, code = (outcome.reading or self:read(outcome.claims))()
   for i, claim in ipairs(outcome.claims) do
     local path = paths.child(place.items, claim.name)
     local read, mine = results and results[3 * i - 2], results and results[3 * i - 1]

@@ -6,6 +6,7 @@
 --- the client's worker node, when no take has waited and no item was held for IDLE seconds.
 local claims = require "zklua.recipes.queue.claim"
 local each = require "zklua.task.each"
+local events = require "zklua.task.event"
 local generations = require "zklua.recipes.queue.generation"
 local handlers = require "zklua.base.handlers"
 local retry = require "zklua.contender.retry"
@@ -13,6 +14,7 @@ local Supply = require "zklua.recipes.queue.supply"
 
 local IDLE = 1 -- seconds
 local SETTLED = 0.1 -- seconds after which a watch is trusted to have reported what was put before a take
+local PATIENCE = 5 -- seconds that `cancel` waits for a claim and its release; then they continue in the background
 local BATCH_MAX = 32 -- items claimed in one transaction, which is their token
 
 ---@class zklua.QueueTake
@@ -21,7 +23,10 @@ local BATCH_MAX = 32 -- items claimed in one transaction, which is their token
 ---@field needs_acl boolean  the item is deleted at once, so its ACL is read with it
 ---@field answered zklua.Event
 ---@field leave function
+---@field off_closed function
 ---@field leave_overdue function|nil
+---@field is_reserved boolean|nil  its task has not asked for the result yet; see `reserve`
+---@field is_claiming boolean|nil  a claim is being made for it, or released after it has left
 ---@field is_over boolean|nil
 ---@field item zklua.QueueItem|nil
 ---@field name string|nil  of the item that it could not read
@@ -42,6 +47,8 @@ local BATCH_MAX = 32 -- items claimed in one transaction, which is their token
 ---@field private arrivals integer  the number of the newest take
 ---@field private checked integer  the newest take for which a reading has found nothing
 ---@field private contended integer  the newest take for which a race was lost to another consumer
+---@field private current_at number|nil  when `reserve` last found that the view needed no update
+---@field private as_of number|nil  the next step accepts a view that was recent at this time
 ---@field private held integer  items that were handed out and have not ended
 ---@field private wake zklua.Event  for the task while no take waits
 ---@field private path string
@@ -180,35 +187,33 @@ function Consumer:serve(takes, names)
   return message, code
 end
 
---- The takes of the next batch.
----@private
----@return zklua.QueueTake[]
-function Consumer:batch()
-  local takes = {}
-  for take in self.waiting:each() do
-    takes[#takes + 1] = take
-    if #takes == BATCH_MAX then
-      break
-    end
-  end
-  return takes
-end
-
 --- Serves a batch of takes, or reports EMPTY to those whose time is up, or waits.
 ---@private
 ---@return any message, string|nil code
 function Consumer:step()
   local supply, view, newest = self.supply, self.supply.view, self.arrivals
-  supply.wake = self.client.runtime:event()
-  local has_listed, message, code = supply:update(#self:batch())
-  local takes = self:batch()
+  events.reset(supply.wake)
+  local as_of = self.as_of or self.client.runtime:now()
+  self.as_of = nil
+  local has_listed, message, code = supply:update(#self.waiting:first(BATCH_MAX), as_of)
+  local takes = self.waiting:first(BATCH_MAX) ---@type zklua.QueueTake[]
   if code or not takes[1] then
     return message, code
   end
   local names = supply:choose(#takes, not self.overdue:empty())
   local generation
   if names and names[1] then
-    return self:serve(takes, names)
+    for i = 1, #names do
+      takes[i].is_claiming = true
+    end
+    message, code = self:serve(takes, names)
+    for i = 1, #names do
+      takes[i].is_claiming = false
+      if takes[i].is_reserved and takes[i].is_over then -- see `cancel`
+        takes[i].answered:set()
+      end
+    end
+    return message, code
   elseif names then
     return
   elseif view.is_unmarked and next(view.claimed) then -- the mark deletes the claims that an earlier queue has left
@@ -251,7 +256,7 @@ end
 function Consumer:run()
   local client, supply = self.client, self.supply
   repeat
-    if supply.view.feed then
+    if supply.view.feed and not self.as_of then -- otherwise a reply has just arrived
       client.runtime:sleep(0) -- reads the events that have arrived during a blocking call
     end
     while not self.waiting:empty() do
@@ -269,7 +274,7 @@ function Consumer:run()
     end
     supply.tickets:leave()
     supply:watch_ticket(nil)
-    self.wake = client.runtime:event()
+    events.reset(self.wake)
   until not self.wake:wait(self.held == 0 and IDLE or nil) and self.waiting:empty()
   self.claims:retire()
 end
@@ -319,46 +324,101 @@ function Consumer:await(take, deadline, answered)
   self:answer(take, nil, message, code)
 end
 
---- Ends the take of a host's request that has ended. A closure would not do: nginx clears the stack of an aborted
---- coroutine, and with it the closure's upvalues.
----@private
+--- Ends a take whose task has ended, as a host's request can. A closure would not do: nginx clears the stack of an
+--- aborted coroutine, and with it the closure's upvalues.
 ---@param take zklua.QueueTake
----@param off_closed fun()
-function Consumer:abandon(take, off_closed)
-  off_closed()
+function Consumer:abandon(take)
+  take.off_closed()
   self:answer(take, nil, "CANCELLED: the request has ended", "CANCELLED")
   if take.item then
     take.item:_abandon()
   end
 end
 
+--- Adds a take to those that wait.
+---@private
+---@param id string
+---@param closed zklua.Flag
+---@param needs_acl boolean
+---@param is_reserved boolean
+---@return zklua.QueueTake
+function Consumer:enqueue(id, closed, needs_acl, is_reserved)
+  self.arrivals = self.arrivals + 1
+  local take = { number = self.arrivals, id = id, needs_acl = needs_acl, is_reserved = is_reserved,
+    answered = self.client.runtime:event() }
+  take.leave = self.waiting:add(take)
+  if not M.running(self.client, self.key) then
+    self:start()
+  end
+  self:rouse()
+  take.off_closed = closed:on(function(reason)
+    self:answer(take, nil, reason, "CLOSED")
+  end)
+  return take
+end
+
+--- Begins a task's next take just before a request of its acknowledgement, so that both share that round trip: the
+--- read with an update of the view, if one is due, and the commit with the claim. The task must pass the result to
+--- `take` or to `cancel`.
+---@param id string
+---@param closed zklua.Flag
+---@param is_commit boolean
+---@return zklua.QueueTake|nil
+function Consumer:reserve(id, closed, is_commit)
+  if M.running(self.client, self.key) ~= self then
+    return nil
+  elseif not (is_commit or self.supply:needs_update()) then
+    self.current_at = self.client.runtime:now()
+    return nil
+  end
+  self.as_of = is_commit and self.current_at or nil -- an update with the commit would delay the claim
+  local take = self:enqueue(id, closed, false, true)
+  self.client.connection.session.driver:gather()
+  return take
+end
+
+---@param take zklua.QueueTake
+---@param deadline number
+local function await_claim(take, deadline)
+  repeat until not (take.is_claiming and take.answered:wait_until(deadline))
+end
+
+--- Ends a reserved take, and waits until its item is released.
+---@param take zklua.QueueTake
+function Consumer:cancel(take)
+  local runtime = self.client.runtime
+  take.off_closed()
+  self:answer(take, nil, "CANCELLED: the worker has stopped", "CANCELLED")
+  if take.item then
+    take.item:_release_unused()
+  elseif take.is_claiming and self.client.connection.session:is_responsive() then
+    runtime:shield(await_claim, take, runtime:now() + PATIENCE)
+  end
+end
+
 --- Leases the next item. It waits for one until `deadline`, and for the server until `answered`.
 ---@param id string  of the consumer
----@param closed table  a flag whose reason is the message for CLOSED
+---@param closed zklua.Flag  its reason is the message for CLOSED
 ---@param deadline number
 ---@param answered number
 ---@param needs_acl boolean  the caller deletes the item at once
+---@param take zklua.QueueTake|nil  from `reserve`; it is used unless `is_reserved` stays true
 ---@return zklua.QueueItem|nil item, string|nil message, string|nil code
-function Consumer:take(id, closed, deadline, answered, needs_acl)
+function Consumer:take(id, closed, deadline, answered, needs_acl, take)
   local client = self.client
   local connection, runtime = client.connection, client.runtime
   connection.session:check_process()
   if connection.fail_fast and not connection.session.connected and M.running(client, self.key) then
     return connection:failed("NOTCONNECTED", nil, "take", self.path) -- the others wait on
+  elseif not (take and take.is_reserved) or take.code and not take.name then -- such an error may be over by now
+    take = self:enqueue(id, closed, needs_acl, false)
   end
-  self.arrivals = self.arrivals + 1
-  local take = { number = self.arrivals, id = id, needs_acl = needs_acl, answered = runtime:event() }
-  take.leave = self.waiting:add(take)
-  if not M.running(client, self.key) then
-    self:start()
+  take.is_reserved = false
+  local off_gone = runtime:if_gone(self.abandon, self, take)
+  if not take.is_over then
+    self:await(take, deadline, answered)
   end
-  self:rouse()
-  local off_closed = closed:on(function(reason)
-    self:answer(take, nil, reason, "CLOSED")
-  end)
-  local off_gone = runtime:if_gone(self.abandon, self, take, off_closed)
-  self:await(take, deadline, answered)
-  off_closed()
+  take.off_closed()
   if off_gone then
     off_gone()
   end

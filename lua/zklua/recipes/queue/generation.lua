@@ -19,6 +19,7 @@ local null = require "zklua.client.null"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local same = require "zklua.client.same_stat"
+local transactions = require "zklua.client.transaction"
 
 local ANY = -1
 local REFUSED = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true } -- a queue that cannot be marked is used unmarked
@@ -33,6 +34,7 @@ local M = {}
 ---@field claims integer  the version of the parent of the claims
 ---@field changes integer  how often the versions had to be read again for this node
 ---@field has_freed boolean|nil  the mark has deleted claims, so earlier readings lack free items
+---@field checks zklua.Transaction|nil  see `transaction`
 
 ---@param result { data: string, stat: zklua.Stat }
 ---@return string|table
@@ -65,7 +67,7 @@ local function mark(place, claims, parent, deadline)
     claims = results[2].stat.version, has_freed = old[1] ~= nil }, message, code
 end
 
---- Reads the generation, and marks it if this is its first consumer. A transaction with `add_checks` finds the same
+--- Reads the generation, and marks it if this is its first consumer. A `transaction` with it finds the same
 --- queue node as every read between this call and that transaction. False: the queue does not exist.
 ---@param place zklua.QueuePlace
 ---@param before zklua.QueueGeneration|nil  the generation whose check has failed
@@ -103,13 +105,18 @@ function M.read(place, before, deadline)
   end
 end
 
----@param transaction zklua.Transaction
+--- Returns a new transaction that checks the generation, and first a consumer's worker node if that is given.
 ---@param place zklua.QueuePlace
 ---@param generation zklua.QueueGeneration
+---@param worker string|nil  the same in each call for this generation
 ---@return zklua.Transaction
-function M.add_checks(transaction, place, generation)
-  return transaction:check(place.items, { version = generation.items })
-    :check(place.claims, { version = generation.claims })
+function M.transaction(place, generation, worker)
+  if not generation.checks then
+    local checks = place.client:transaction():without_stats()
+    generation.checks = (worker and checks:check(worker) or checks):check(place.items, { version = generation.items })
+      :check(place.claims, { version = generation.claims })
+  end
+  return transactions.copy(generation.checks)
 end
 
 return M

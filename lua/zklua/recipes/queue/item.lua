@@ -34,6 +34,7 @@ local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, w
 ---@field _reason string|nil  of a failure that is not recorded yet
 ---@field _is_retry boolean|nil  it was requeued with a delay and a count
 ---@field _on_end fun()|nil
+---@field _before_request fun(is_commit: boolean)|false|nil  called before an acknowledgement's read and its commit
 ---@field _is_unsure boolean|nil  a delete may have been applied
 ---@field _has_releaser boolean|nil  the library releases it if the program does not
 ---@field _is_unused boolean|nil  it was released before the program saw it

@@ -25,6 +25,12 @@ local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
 ---@field quiet_until number|nil
 ---@field failure { message: string, code: string }|nil
 
+---@class zklua.QueueNextTake
+---@field take zklua.QueueTake|nil
+---@field consumer zklua.QueueConsumer  of that take
+---@field reserve fun(is_commit: boolean)  begins it, unless the task is about to stop or to pause
+---@field finish fun()  cancels it unless it was used
+
 local M = {}
 
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
@@ -32,11 +38,12 @@ local M = {}
 --- An item with a fault is skipped.
 ---@param queue zklua.WorkedQueue
 ---@param wait number|nil  seconds; default: no limit
+---@param reserved zklua.QueueTake|nil
 ---@return zklua.Item|nil item, string|nil message, string|nil code
-function M.take(queue, wait)
+function M.take(queue, wait, reserved)
   local client = queue._client
   local began = wait and client.runtime:now()
-  local item, message, code = queue:_take(wait or math.huge)
+  local item, message, code = queue:_take(wait or math.huge, reserved)
   local fault = code and queue._consumer and queue._consumer.fault
   if fault and code and fault.message == message then
     message, code = select(2, faulty_items.skip(queue, fault.name, "taken", fault.message, code))
@@ -83,6 +90,32 @@ local function wait_for_room(pool, seconds, message)
   pool.queue._closed:wait(math.min(seconds, PAUSE * (0.5 + retry.jitter(1 + pool.size / 10))))
 end
 
+-- Lets the current task begin its next take while it acknowledges an item.
+---@param pool zklua.QueuePool
+---@return zklua.QueueNextTake
+local function new_next_take(pool)
+  local queue, self = pool.queue, {}
+  local task = assert(queue._client.runtime:current())
+  function self.reserve(is_commit)
+    local consumer = queue._consumer
+    if not (self.take or task.code or queue:_is_closed() or consumer.attempts.suspect or pool.kept >= KEPT_MAX) then
+      self.consumer, self.take = consumer, consumer:reserve(queue._id, queue._closed, is_commit)
+    end
+  end
+  function self.finish()
+    if self.take and self.take.is_reserved then
+      self.consumer:cancel(self.take)
+    end
+    self.take = nil
+  end
+  task:on_end(function()
+    if self.take then -- after an error
+      self.consumer:abandon(self.take)
+    end
+  end)
+  return self
+end
+
 -- One task's share: true at the end of the work, or nil, message, code. After `wait` seconds without an item, a task
 -- leaves only if no other is busy. The one that has finished last then waits for the whole pool.
 ---@param pool zklua.QueuePool
@@ -90,9 +123,12 @@ end
 local function share(pool)
   local queue, wait = pool.queue, pool.options.wait
   local runtime, is_spare = queue._client.runtime, false
-  local deadline = wait and runtime:now() + wait
+  local deadline, next_take = wait and runtime:now() + wait, new_next_take(pool)
   while true do
     local suspect = queue._consumer and queue._consumer.attempts.suspect
+    if suspect or pool.kept >= KEPT_MAX then
+      next_take.finish()
+    end
     if suspect then
       suspect:wait() -- an item that is taken now could not start
     end
@@ -102,12 +138,16 @@ local function share(pool)
     elseif is_spare and pool.busy > 0 then
       item, message, code = runtime:scope(stand_by, pool)
     else
-      item, message, code = M.take(queue, deadline and deadline - runtime:now())
+      item, message, code = M.take(queue, deadline and deadline - runtime:now(), next_take.take)
     end
+    next_take.finish()
     if item then
       local before, ok = item.tries, nil
       pool.busy = pool.busy + 1
-      ok, message, code = work(pool, item)
+      ok, message, code = work(pool, item, next_take.reserve)
+      if not ok or queue:_is_closed() then
+        next_take.finish()
+      end
       pool.busy = pool.busy - 1
       if wait and (ok ~= false and not WAITS[code] or item.tries ~= before) then -- otherwise it has not run
         deadline, is_spare = runtime:now() + wait, false

@@ -66,7 +66,7 @@ local function try(removal, anchor)
   end
   local path, claim = paths.child(place.items, removal.name), paths.child(place.claims, removal.name)
   local count, refused = paths.child(place.tries, removal.name), removal.refused
-  local transaction = generations.add_checks(place.client:transaction():without_stats(), place, generation)
+  local transaction = generations.transaction(place, generation)
     :delete(anchor):delete(path, { version = node.stat and node.stat.version })
     :create(claim, "", { ephemeral = true }):delete(claim)
   ids.delete(transaction, id and not (refused[id.link] or refused[id.path]) and id)

@@ -56,14 +56,19 @@ end
 
 --- Brings the view up to date, with a ticket if there are rivals. Returns whether it has listed the queue.
 ---@param wanted integer
+---@param as_of number  a view that was recent at this time will do
 ---@return boolean|nil has_listed, string|nil message, string|nil code
-function Supply:update(wanted)
+function Supply:update(wanted, as_of)
   local view, tickets = self.view, self.tickets
+  view:follow()
+  local draws = not tickets.count and self.client.runtime:now() < self.contended_until and view:free(2)[2]
+  if not draws and (view.feed or not view:is_outdated(as_of) and view:free(1)[1]) then
+    return false
+  end
   local function needed()
     return tickets:ahead() + wanted
   end
-  view:follow()
-  if tickets.count or not (self.client.runtime:now() < self.contended_until and view:free(2)[2]) then
+  if not draws then
     return view:update(self:limit(), needed)
   end
   view:probe_next()
@@ -72,6 +77,13 @@ function Supply:update(wanted)
   local _, has_listed, message, code = assert(updating:wait())
   view:follow()
   return has_listed, why or message, failure or code
+end
+
+--- Whether `update` is due to send a request.
+---@return boolean
+function Supply:needs_update()
+  local now = self.client.runtime:now()
+  return now < self.contended_until or self.view:is_outdated(now)
 end
 
 --- Chooses at most `wanted` items. nil: the consumer has to wait. An empty list: it has to update the view again.

@@ -112,7 +112,8 @@ end
 
 -- Sees to one item: true; false if it is skipped; or nil, message, code.
 ---@param pool zklua.QueuePool
-local function work(pool, item)
+---@param reserve fun(is_commit: boolean)  begins the next take
+local function work(pool, item, reserve)
   local queue, fn, options = pool.queue, pool.fn, pool.options
   local client, tries, before = item._client, options.tries, item.tries
   local is_suspect = item.lost and item._crashes >= (before + 1 == tries and 1 or 2)
@@ -142,7 +143,9 @@ local function work(pool, item)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
   if not why then
+    item._before_request = item.lost and reserve
     local ok, message, code = settle(item, item.done)
+    item._before_request = false
     if faults.OF_ITEM[code] and code ~= "NOAUTH" then -- only the parents' ACLs can forbid a delete
       return keep(pool, item, item.done, nil, message, code)
     elseif not ok and item._over ~= "released" and not item._released

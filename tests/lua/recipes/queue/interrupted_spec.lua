@@ -88,9 +88,12 @@ describe("an interrupted queue consumer", function()
 
   it("does not hand out an item whose claim became another's before it was read", function()
     local queue, proxy = warm({ "a", "b" })
-    proxy:hold_reply("multi")
+    local view = queue._consumer.supply.view
+    assert(view:list({}))
+    view.expires, view.next_probe = math.huge, math.huge -- so that the claim's read is the next one
+    proxy:hold_request("multi_read")
     local task = until_hit(proxy, function() return assert(queue:take(25)).data end)
-    assert(us.observer:delete(CLAIM))
+    us:eventually(function() return us.observer:delete(CLAIM) end)
     assert.equal("a", assert(us:client():queue("/q"):take(25)).data)
     proxy:resume()
     assert.same({ true, "b" }, { task:wait(25) })

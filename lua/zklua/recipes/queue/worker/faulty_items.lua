@@ -19,7 +19,8 @@ local SKIPPED_MAX = 10000 -- items; more are a fault of the whole queue
 ---@field _consumer zklua.QueueConsumer
 ---@field _closed zklua.Flag
 ---@field _faults zklua.QueueFaultyItems|nil
----@field _take fun(self: zklua.WorkedQueue, wait: number): zklua.QueueItem|nil, string|nil, string|nil
+---@field _id string
+---@field _take fun(self: zklua.WorkedQueue, wait: number, take: zklua.QueueTake?): zklua.QueueItem?, string?, string?
 ---@field _is_closed fun(self: zklua.WorkedQueue): boolean
 
 local M = {}
