@@ -26,12 +26,18 @@ local function receive()
 end
 
 ---@param ... string
-local function send(...)
+---@return string
+local function encode(...)
   local words = { ... }
   for i, word in ipairs(words) do
     words[i] = ("$%d\r\n%s\r\n"):format(#word, word)
   end
-  assert(socket:write(("*%d\r\n%s"):format(#words, table.concat(words))))
+  return ("*%d\r\n%s"):format(#words, table.concat(words))
+end
+
+---@param ... string
+local function send(...)
+  assert(socket:write(encode(...)))
 end
 
 ---@param ... string
@@ -51,14 +57,17 @@ local function put_all(list)
   end
 end
 
+--- An item's acknowledgement and the next read go in one packet, so they share a round trip and an fsync.
 ---@param handler fun(data: string): boolean
 local function each(handler)
   local name = ("%d"):format(uv.os_getpid())
+  local read = encode("XREADGROUP", "GROUP", "fleet", name, "COUNT", "1", "BLOCK", "0", "STREAMS", "queue", ">")
+  assert(socket:write(read))
   repeat
-    local streams = call("XREADGROUP", "GROUP", "fleet", name, "COUNT", "1", "BLOCK", "0", "STREAMS", "queue", ">")
-    local entry = streams[1][2][1]
+    local entry = receive()[1][2][1]
     local continues = handler(entry[2][2])
-    assert(call("XACK", "queue", "fleet", entry[1]) == 1)
+    assert(socket:write(encode("XACK", "queue", "fleet", entry[1]) .. (continues and read or "")))
+    assert(receive() == 1)
   until not continues
 end
 
