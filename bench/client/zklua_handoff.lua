@@ -49,17 +49,19 @@ local function round(total)
         over:set()
       end
     end)
-    while other ~= c and assert(client:exists(path)).children_count <= i do -- keeps the sessions alternating
+    if other ~= c then -- keeps the sessions alternating: the waiter's request is answered before this one
       zk.sleep(0)
+      assert(client:exists(path))
     end
   end
   zk.sleep(waiters > 100 and 1 or 0) -- in a burst, waiters set their watches after a second
   local before = received()
-  repeat -- until all have joined and set their watches
+  repeat -- until the waiters send nothing more; those that the client keeps in memory join later
     zk.sleep(0.005 + waiters / 10000)
-    local is_full, last = assert(c:exists(path)).children_count > waiters, before
+    assert(c:exists(path))
+    local last = before
     before = received()
-  until is_full and before - last <= 2
+  until before - last <= 2
   local started, cpu = uv.hrtime(), cpu_seconds()
   assert(held:release())
   over:wait()
