@@ -131,7 +131,7 @@ describe("tools/setup #once", function()
 
   it("installs no server and no LuaJIT", function()
     for name in pairs(asked_for("--bench")) do
-      for part in ("luajit nginx resty clickhouse redis tarantool prometheus krb5-kdc krb5-admin"):gmatch("%S+") do
+      for part in ("luajit nginx resty clickhouse redis tarantool prometheus etcd krb5-kdc krb5-admin"):gmatch("%S+") do
         assert.is_nil(name:find(part, 1, true), name)
       end
     end
