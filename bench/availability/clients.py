@@ -142,9 +142,13 @@ class EtcdClient(Client):
         await self.receive_frame()
 
     def send(self, is_write: bool) -> int:
-        stream, message = next(self.streams), self.PUT if is_write else self.RANGE
-        headers = {":method": "POST", ":scheme": "http", ":authority": self.host,
-                   ":path": "/etcdserverpb.KV/" + ("Put" if is_write else "Range"),
+        method, message = ("Put", self.PUT) if is_write else ("Range", self.RANGE)
+        return self.request("/etcdserverpb.KV/" + method, message)
+
+    def request(self, path: str, message: bytes) -> int:
+        """Starts a gRPC call, and returns its stream."""
+        stream = next(self.streams)
+        headers = {":method": "POST", ":scheme": "http", ":authority": self.host, ":path": path,
                    "content-type": "application/grpc", "te": "trailers"}
         self.send_frame(self.HEADERS, self.END_HEADERS, stream, b"".join(
             b"\0%c%s%c%s" % (len(name), name.encode(), len(value), value.encode()) for name, value in headers.items()))

@@ -15,6 +15,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.atomic.AtomicValue;
 import org.apache.curator.framework.recipes.atomic.DistributedAtomicLong;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.queue.DistributedQueue;
 import org.apache.curator.framework.recipes.queue.QueueBuilder;
 import org.apache.curator.framework.recipes.queue.QueueConsumer;
@@ -25,6 +26,7 @@ import org.apache.curator.retry.RetryOneTime;
 
 /** One round. */
 public class CuratorWorker implements QueueConsumer<Long>, QueueSerializer<Long> {
+    private final List<CuratorFramework> clients; // one, or for a lock one for each task
     private final CuratorFramework client;
     private final int tasks;
     private final long lastItem;
@@ -36,8 +38,9 @@ public class CuratorWorker implements QueueConsumer<Long>, QueueSerializer<Long>
     private final CountDownLatch running;
     private final Semaphore closed = new Semaphore(0);
 
-    private CuratorWorker(CuratorFramework client, int tasks, double deadline, long lastItem) {
-        this.client = client;
+    private CuratorWorker(List<CuratorFramework> clients, int tasks, double deadline, long lastItem) {
+        this.clients = clients;
+        client = clients.get(0);
         this.tasks = tasks;
         this.deadline = deadline;
         this.lastItem = lastItem;
@@ -114,7 +117,21 @@ public class CuratorWorker implements QueueConsumer<Long>, QueueSerializer<Long>
             } while (now() < deadline);
             return null;
         };
-        for (Future<Void> future : pool.invokeAll(Collections.nCopies(tasks, task))) {
+        runAll(Collections.nCopies(tasks, task));
+    }
+
+    private Void lock(CuratorFramework own) throws Exception {
+        InterProcessMutex lock = new InterProcessMutex(own, "/lock");
+        do {
+            lock.acquire();
+            lock.release();
+            record(1);
+        } while (now() < deadline);
+        return null;
+    }
+
+    private void runAll(List<Callable<Void>> all) throws Exception {
+        for (Future<Void> future : pool.invokeAll(all)) {
             future.get();
         }
     }
@@ -122,11 +139,17 @@ public class CuratorWorker implements QueueConsumer<Long>, QueueSerializer<Long>
     private String run(String style) throws Exception {
         if (style.equals("add")) {
             add();
+        } else if (style.equals("lock")) {
+            runAll(clients.stream().<Callable<Void>>map(own -> () -> lock(own)).toList());
         } else {
             consume(style.equals("each"));
         }
         pool.shutdownNow();
-        client.close();
+        List<Thread> closers = clients.stream().map(own -> new Thread(own::close)).toList(); // each sleeps for 0.1 s
+        closers.forEach(Thread::start);
+        for (Thread closer : closers) {
+            closer.join();
+        }
         closed.release(tasks);
         return calls.toString();
     }
@@ -135,13 +158,17 @@ public class CuratorWorker implements QueueConsumer<Long>, QueueSerializer<Long>
         try (BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
             for (String line; (line = input.readLine()) != null;) {
                 String[] words = line.split(" ");
-                CuratorFramework client =
-                    CuratorFrameworkFactory.newClient("127.0.0.1:" + words[0], 40000, 15000, new RetryOneTime(100));
-                client.start();
-                client.blockUntilConnected();
+                int tasks = Integer.parseInt(words[2]);
+                List<CuratorFramework> clients = new ArrayList<>();
+                for (int i = 0; i < (words[1].equals("lock") ? tasks : 1); i++) {
+                    clients.add(CuratorFrameworkFactory.newClient("127.0.0.1:" + words[0], 40000, 15000,
+                        new RetryOneTime(100)));
+                    clients.get(i).start();
+                    clients.get(i).blockUntilConnected();
+                }
                 System.out.println("ready");
                 String[] limits = input.readLine().split(" ");
-                System.out.println(new CuratorWorker(client, Integer.parseInt(words[2]), Double.parseDouble(limits[0]),
+                System.out.println(new CuratorWorker(clients, tasks, Double.parseDouble(limits[0]),
                     Long.parseLong(limits[1])).run(words[1]));
             }
         } catch (Exception failure) {

@@ -12,6 +12,9 @@ local queue = client:queue("/queue", { dialect = DIALECTS[library] })
 local counter = client:counter("/counter", { encoding = library == "curator" and "int64" or "text" })
 
 if recipe == "queue" and action == "prepare" then
+  for _, name in ipairs(assert(client:children("/"))) do -- from an earlier round on the same server
+    assert(not name:find("^queue") or client:delete("/" .. name, { recursive = true }))
+  end
   measure.fill(queue, measure.size)
 elseif recipe == "queue" then
   print((assert(queue:size())))

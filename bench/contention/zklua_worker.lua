@@ -5,6 +5,7 @@ local zk = require("zklua")
 
 ---@class bench.Round
 ---@field client zklua.Client
+---@field clients zklua.Client[]  `client`, and for a lock one more for each further task
 ---@field tasks integer
 ---@field options table  of the queue
 ---@field deadline number
@@ -52,12 +53,12 @@ end
 
 --- Runs the round's tasks. Each gets a function from `new_call`, and calls it until the round ends.
 ---@param round bench.Round
----@param new_call fun(): fun(): number
+---@param new_call fun(task: integer): fun(): number
 local function repeat_in_tasks(round, new_call)
   assert(zk.group(function(group)
-    for _ = 1, round.tasks do
+    for task = 1, round.tasks do
       group:spawn(function()
-        local call, time = new_call(), now()
+        local call, time = new_call(task), now()
         repeat
           time = record(round, time, call())
         until time >= round.deadline
@@ -102,18 +103,33 @@ local STYLES = {
       return function() return (assert(counter:add(1, options))) end
     end)
   end,
+
+  lock = function(round)
+    repeat_in_tasks(round, function(task)
+      local lock = round.clients[task]:lock("/lock")
+      return function()
+        assert(assert(lock:acquire()):release())
+        return 1
+      end
+    end)
+  end,
 }
 
 io.stdout:setvbuf("line")
 for line in io.lines() do
   local port, style, tasks, options = line:match("^(%d+) (%S+) (%d+) (.*)$")
-  local client = assert(zk.connect("127.0.0.1:" .. port, { session_timeout = 40 }))
+  local clients = {}
+  for i = 1, style == "lock" and tonumber(tasks) or 1 do
+    clients[i] = assert(zk.connect("127.0.0.1:" .. port, { session_timeout = 40 }))
+  end
   collectgarbage()
   print("ready")
   local deadline, last_item = io.read("n", "n", "l")
-  local round = { client = client, tasks = tonumber(tasks), deadline = deadline, last_item = last_item, calls = {},
-    options = assert(load("return {" .. options .. "}"))() }
+  local round = { client = clients[1], clients = clients, tasks = tonumber(tasks), deadline = deadline,
+    last_item = last_item, calls = {}, options = assert(load("return {" .. options .. "}"))() }
   STYLES[style](round)
-  client:close()
+  for i = 1, #clients do
+    clients[i]:close()
+  end
   print(table.concat(round.calls, " "))
 end

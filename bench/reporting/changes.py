@@ -1,8 +1,8 @@
 """The table that compares this checkout with the baselines of the same run."""
 from typing import Iterator, Optional
 
-from document import (NAMES, burst_tables, contention_table, failover_table, fleet_table, floor_us, herd_table,
-                      server_label)
+from document import (LOCK_SYSTEMS, NAMES, QUEUE_SYSTEMS, burst_tables, contention_table, failover_table, fleet_table,
+                      floor_us, herd_table, lock_cases, queue_cases, server_label, system_table)
 from results import Part, Results, number, table
 
 # Label, case, figure, and the peer that a second row divides by.
@@ -73,6 +73,10 @@ def render(results: Results) -> str:
     text = table(["measurement", *baselines, "now", "range of rounds", *("now / " + name for name in baselines)], rows)
     if "bursts" in results and results["bursts"].baselines:
         text = "\n\n".join([text, *burst_tables(results["bursts"], [*baselines, "zklua", "apache"])])
+    for name, cases, subjects, unit in (("locks", lock_cases, LOCK_SYSTEMS, "hand-offs"),
+                                        ("queue", queue_cases, QUEUE_SYSTEMS, "jobs")):
+        if name in results and results[name].baselines:
+            text += "\n\n" + system_table(results[name], cases(results[name]), [*baselines, *subjects], unit)
     if "contention" in results and results["contention"].baselines:
         text += "\n\n" + contention_table(results["contention"], [*baselines, "zklua"])
     if "fleet" in results and results["fleet"].baselines:

@@ -9,7 +9,8 @@ and the worker exchange these lines on the worker's standard input and output:
     worker: BEGIN END VALUE ...       three numbers for each call, after it has closed the session
 
 Times are seconds of CLOCK_MONOTONIC. VALUE is the item's number or the counter's new value, or 0 for a call that was
-abandoned at the end of the round. The path is /queue or /counter.
+abandoned at the end of the round. The path is /queue, /counter or /lock. In the style `lock`, which systems.py uses,
+each task has its own session, a call acquires and releases the lock, and VALUE is 1.
 """
 import collections
 import contextlib
@@ -28,7 +29,7 @@ from results import Figures, Part
 
 WORKERS = ROOT / "bench" / "contention"
 PEERS = ("kazoo", "curator")
-BACKLOG_MIN = 1000
+BACKLOG_MIN = 1000  # with fewer items, 64 tasks could empty the queue
 REPLY_TIMEOUT_S = 120
 # The peers that can work in each style. kazoo's LockingQueue holds one item for each handle, and Curator's
 # DistributedQueue calls a consumer until it is closed.
@@ -73,7 +74,7 @@ class Settings:
     rounds: int = 3
     peer_rounds: int = 1  # their rounds take seconds to wind down
     seconds: float = 2
-    backlog: int = 20000
+    backlog: int = BACKLOG_MIN  # the peers' queues are slower with a larger one
 
 
 class Call(NamedTuple):
@@ -130,19 +131,20 @@ def figures(processes: list[list[Call]], start: float, end: float, requests: int
             "requests": requests / max(sum(1 for call in calls if call.value), 1)}
 
 
+def fixture(port: int, backlog: int, action: str, recipe: str, client: str) -> str:
+    return str(run([CURRENT.executable, WORKERS / "fixture.lua", "127.0.0.1:%d" % port, backlog, action, recipe,
+                    client if client in PEERS else "zklua"]))
+
+
 def run_round(row: Row, client: str, workers: list[Worker], settings: Settings) -> Figures:
     server, workers, last_item = Zklua(CURRENT.build), workers[:row.processes], settings.backlog // 2
-
-    def fixture(action: str) -> str:
-        return str(run([CURRENT.executable, WORKERS / "fixture.lua", "127.0.0.1:%d" % server.port, settings.backlog,
-                        action, row.base, client if client in PEERS else "zklua"]))
 
     def received() -> int:
         return int(server.status(r"Received: (\d+)"))
 
     try:
         server.start()
-        fixture("prepare")
+        fixture(server.port, settings.backlog, "prepare", row.base, client)
         for worker in workers:
             worker.send(server.port, row.style, row.tasks, row.options)
         for worker in workers:
@@ -151,7 +153,8 @@ def run_round(row: Row, client: str, workers: list[Worker], settings: Settings) 
         for worker in workers:
             worker.send(start + settings.seconds, last_item)
         processes = [worker.calls() for worker in workers]
-        requests, stored = received() - before, int(fixture("read"))
+        requests = received() - before
+        stored = int(fixture(server.port, settings.backlog, "read", row.base, client))
     finally:
         server.stop()
     calls = [call for process in processes for call in process]
@@ -163,8 +166,8 @@ def run_round(row: Row, client: str, workers: list[Worker], settings: Settings) 
 
 
 def peer_command(peer: str, stack: contextlib.ExitStack) -> Sequence[object]:
-    if peer == "kazoo":
-        return [sys.executable, WORKERS / "kazoo_worker.py"]
+    if peer != "curator":
+        return [sys.executable, WORKERS / (peer + "_worker.py")]
     classes = stack.enter_context(tempfile.TemporaryDirectory(prefix="zklua-bench-"))
     run(["javac", "-cp", CURATOR_CLASS_PATH, "-d", classes, WORKERS / "CuratorWorker.java"])
     return ["java", "-cp", "%s:%s" % (classes, CURATOR_CLASS_PATH), "CuratorWorker"]

@@ -10,33 +10,39 @@ from results import Part, Results, table
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator",
          "redis": "Redis", "plain": "plain calls", "zklua-with": "zklua, `lock:with`",
-         "zklua-plain": "zklua, the floor"}
+         "zklua-plain": "zklua, the floor", "curator-apache": "Curator on Apache ZooKeeper", "etcd": "etcd"}
+# In a comparison of whole systems, a ZooKeeper client's name includes its server.
+SYSTEM_NAMES = {**NAMES, "curator": "Curator on zklua's server", "kazoo": "kazoo on zklua's server"}
 SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
 CONTENDERS = ["zklua", "kazoo", "curator"]
 QUEUES = ["zklua", "redis"]
+LOCK_SYSTEMS = ["zklua", "curator-apache", "etcd", "curator"]
+QUEUE_SYSTEMS = ["zklua", "curator-apache", "curator", "kazoo", "redis"]
 # The heading of each part's section, in the order of the page.
 HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
             "bursts": "Bursts of load",
-            "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
-            "fleet": "A queue with many workers",
+            "clients": "Clients", "locks": "Locks", "queue": "A queue with one worker",
+            "contention": "Queues and counters under contention", "fleet": "A queue with many workers",
             "failover": "Failover of a lock holder", "healthy": "Needless failovers under load",
             "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
 # The parts whose machine and peers the introduction describes. Any other part describes its own.
-SAME_MACHINE = HEADINGS.keys() - {"bursts", "fleet"}
+SAME_MACHINE = HEADINGS.keys() - {"bursts", "locks", "queue", "contention", "fleet"}
 SUMMARY = "Summary"
 NOT_AHEAD = "Where zklua is not ahead"
 OTHERS = "Other benchmarks"  # edited in the page itself
 # The cases of the summary. Pipelined requests have far higher ratios, but few programs send them.
 HEADLINES = {"get 1 100": "reads per second, 100 clients", "set 1 100": "durable writes per second, 100 clients",
              "set 1 leader": "writes per second in an ensemble of three, one at a time",
-             "handoff 100": "lock hand-offs per second between sessions",
-             "backlog 100": "queue items per second, 100 workers with jobs of 0.1 s",
+             "contended": "lock hand-offs per second between sessions",
+             "worker 200": "jobs per second of one queue worker, backlog of 200",
              "apache-follower-stopped lock": "a lock holder's pause when its Apache follower hangs, s"}
 # What each figure of a request benchmark is called, and whether more is better.
 FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), "p99_us": ("p99 latency, µs", False),
            "cpu_us": ("CPU per operation, µs", False), "rss_kb": ("peak memory, KiB", False)}
+SYSTEM_FIGURES = {"requests": "requests", "fsyncs": "fsyncs", "cpu_us": "client's CPU, µs",
+                  "server_us": "server's CPU, µs"}
 CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call, ms", False),
                       "share": ("smallest share", True), "requests": ("requests per item or add", False)}
 FLEET_FIGURES = {"rate": "items per second", "requests": "requests per item", "traffic_kb": "kB per item",
@@ -96,6 +102,26 @@ def title_of(workload: dict[str, Any]) -> str:
 
 def recipe_cpu(recipes: Part, workload: dict[str, Any]) -> list[float]:
     return [recipes.median("%s %d" % (workload["name"], size), "zklua", "cpu_us") for size in workload["sizes"]]
+
+
+def system_table(part: Part, cases: dict[str, str], subjects: list[str], unit: str) -> str:
+    """`cases` has the label of each case, and `unit` is what the rate counts."""
+    rows = []
+    for (case, label), subject in itertools.product(cases.items(), subjects):
+        if subject in part.rounds[case]:
+            own, rate = (cell(part, case, one, "rate") for one in ("zklua", subject))
+            rows.append([label, SYSTEM_NAMES.get(subject, subject), rate, "-" if subject == "zklua" else ratio(own, rate),
+                         *(cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
+                           for figure in SYSTEM_FIGURES)])
+    return table(["workload", "system", unit + " per second", "zklua's ratio", *SYSTEM_FIGURES.values()], rows)
+
+
+def lock_cases(part: Part) -> dict[str, str]:
+    return {"contended": "{contenders} sessions".format(**part.settings["systems"])}
+
+
+def queue_cases(part: Part) -> dict[str, str]:
+    return {"worker %d" % backlog: "backlog of {:,}".format(backlog) for backlog in part.settings["systems"]["backlogs"]}
 
 
 def contention_cells(part: Part, row: dict[str, Any], subject: str) -> dict[str, str]:
@@ -265,17 +291,36 @@ class Page:
         if self.plots:
             self.blocks.append("![%s](performance-%s.svg)" % (description, name))
 
-    def headline(self, what: str, peer: str, own: Estimate, other: Estimate) -> None:
-        self.headlines.append([what, own.with_spread(), other.with_spread(), NAMES[peer],
+    def headline(self, what: str, peer: str, own: Estimate, other: Estimate, names: dict[str, str] = NAMES) -> None:
+        self.headlines.append([what, own.with_spread(), other.with_spread(), names[peer],
                                ratio(own, other), link_to(self.heading)])
 
-    def judge(self, what: str, peer: str, own: object, other: object, more_is_better: bool) -> None:
+    def judge(self, what: str, peer: str, own: object, other: object, more_is_better: bool,
+              names: dict[str, str] = NAMES) -> None:
         """Every comparison of the page comes through here, with its figures as they are printed, so that none is
         missing from the list of losses."""
         good, bad = map(printed, (own, other) if more_is_better else (other, own))
         if good < bad * MARGIN or good == bad:
             verdict = "level" if bad < good * MARGIN or good == bad else "behind"
-            self.behind.append([self.heading, what, NAMES[peer], ratio(own, other), verdict])
+            self.behind.append([self.heading, what, names[peer], ratio(own, other), verdict])
+
+    def own_machine(self, name: str, peers: str) -> None:
+        """For a part that is not in SAME_MACHINE. `peers` has a field for each peer's version."""
+        part = self.results[name]
+        self.text("`bench/report %s` measures this section separately. %s The versions were %s." % (
+            name, hardware(part), ("zklua {zklua}" + peers).format(**part.versions)))
+
+    def systems(self, part: Part, cases: dict[str, str], subjects: list[str], unit: str,
+                rivals: list[list[str]]) -> None:
+        """The summary compares zklua with the fastest of each list in `rivals`."""
+        self.blocks.append(system_table(part, cases, subjects, unit))
+        for case, label in cases.items():
+            rates = {subject: estimate(part, case, subject, "rate") for subject in subjects}
+            for peer in subjects[1:]:
+                self.judge("%s: %s per second" % (label, unit), peer, rates["zklua"], rates[peer], True, SYSTEM_NAMES)
+            for peers in rivals if case in HEADLINES else []:
+                best = max(peers, key=lambda peer: rates[peer].value)
+                self.headline(HEADLINES[case], best, rates["zklua"], rates[best], SYSTEM_NAMES)
 
     def pair(self, part: Part, case: str, what: str, figure: str) -> list[str]:
         """A figure of zklua's server and of Apache's."""
@@ -409,9 +454,21 @@ class Page:
 
     def locks(self) -> None:
         part = self.results["locks"]
-        self.text("""All clients use a standalone `zklua server` with durable writes. First, one client acquires and
-            releases a free lock {count:,} times. The floor is the lock's three requests as plain calls, which take one
-            more round trip. {}.""".format(method(part.settings["rounds"]), **part.settings))
+        self.own_machine("locks", ", Apache ZooKeeper {apache} and Curator {curator} on Java {java}, kazoo {kazoo} and "
+                         "etcd {etcd}")
+        self.blocks.append("### System against system")
+        settings = part.settings["systems"]
+        self.text("""{contenders} contenders, each with its own session, acquire and release one lock in a loop. Each
+            system has one server with durable writes. The JVMs were warmed up with {warm_up_calls:,.0f} hand-offs.
+            {} of {seconds:g} s, and the costs are those of one hand-off. The summary has the faster of Curator on
+            Apache ZooKeeper and etcd.
+            [bench/README.md](../../bench/README.md#whole-systems) describes the method.
+            """.format(method(settings["rounds"]), **settings))
+        self.systems(part, lock_cases(part), LOCK_SYSTEMS, "hand-offs", [["curator-apache", "etcd"]])
+        self.blocks.append("### Client against client")
+        self.text("""Here all clients use a standalone `zklua server` with durable writes. First, one client acquires
+            and releases a free lock {count:,} times. The floor is the lock's three requests as plain calls, which take
+            one more round trip. {}.""".format(method(part.settings["rounds"]), **part.settings))
         figures = ["rate", "p50_us", "p99_us", "cpu_us"]
         self.blocks.append(table(["workload", "client", *(FIGURES[figure][0] for figure in figures)],
                                  self.client_rows(part, "free", "free lock",
@@ -419,7 +476,7 @@ class Page:
         self.text("""In a hand-off, the holder releases the lock and the next waiter acquires it. The waiters are tasks
             or threads of one process with one session. Each releases at once, until none is left; short queues are
             repeated. %s of 1,000 hand-offs, after a warm-up. Curator's warm-up is 3,000 hand-offs, and its CPU time
-            includes what the JIT compiler still does after that.""" % method(part.settings["rounds"]))
+            includes what the JIT compiler still does after that.""" % method(part.settings["handoff_rounds"]))
         self.text("""Within a session zklua needs one round trip for a hand-off, where kazoo and Curator need two. In
             the rows "two sessions", neighbors in the queue have different sessions, so zklua needs two as well. Use
             those rows to judge a lock that is shared between processes.""")
@@ -428,10 +485,22 @@ class Page:
             row for count in part.settings["waiters"]
             for row in self.client_rows(part, "handoff %d" % count, "hand-offs, {:,} waiters".format(count), LOCKERS,
                                         figures)]))
-        for case in HEADLINES.keys() & part.rounds.keys():
-            self.headline(HEADLINES[case], "curator", *(estimate(part, case, subject, "rate")
-                                                        for subject in ("zklua-apart", "curator")))
         self.plot("locks", "lock hand-offs per second of zklua, kazoo and Curator")
+
+    def queue(self) -> None:
+        part = self.results["queue"]
+        settings = part.settings["systems"]
+        self.text("""One worker with an empty handler works through a backlog; zklua's runs `queue:each` with default
+            options. Each system has one server with durable writes. Redis has a stream with a consumer group and
+            `appendfsync always`, and its worker sends each `XACK` with the next `XREADGROUP`. The JVMs were warmed up
+            with {warm_up_calls:,.0f} jobs. {} of up to {jobs:,} jobs, and the costs are those of one job.
+            [bench/README.md](../../bench/README.md#whole-systems) describes the method.
+            """.format(method(settings["rounds"]), **settings))
+        self.own_machine("queue", ", Apache ZooKeeper {apache} and Curator {curator} on Java {java}, kazoo {kazoo} and "
+                         "Redis {redis}")
+        self.systems(part, queue_cases(part), QUEUE_SYSTEMS, "jobs", [["curator-apache", "curator"], ["redis"]])
+        self.text("""kazoo and Curator list all items repeatedly, so a large backlog is their worst case. The summary
+            has the small one, and Curator on the server where it is faster.""")
 
     def contention(self) -> None:
         part = self.results["contention"]
@@ -443,8 +512,11 @@ class Page:
             """.format(**part.settings))
         self.text("""The ratio compares with one worker of the same library. The smallest share is what the least
             successful process completed, divided by an equal share: 1 is fair, and 0 is starvation. kazoo's and
-            Curator's queues list all items repeatedly, so they are faster with a smaller backlog.
-            [bench/README.md](../../bench/README.md#contention) describes the method and the peers' recipes.""")
+            Curator's queues are slower with a larger backlog, so this one is small, but enough for 64 tasks.
+            Curator's eight JVMs have only a short warm-up, so take the ratio for one worker from %s.
+            [bench/README.md](../../bench/README.md#contention) describes the method and the peers' recipes.
+            """ % link_to(HEADINGS["queue"]))
+        self.own_machine("contention", ", kazoo {kazoo} and Curator {curator}")
         self.blocks.append(contention_table(part, CONTENDERS))
         for row, peer in itertools.product(part.settings["rows"], CONTENDERS[1:]):
             if part.values(row["name"], peer, "rate"):
@@ -461,8 +533,7 @@ class Page:
             not finished. {}. The second table shows a standalone server after its values have grown and shrunk.
             [bench/README.md](../../bench/README.md#bursts) describes the method.
             """.format(method(part.settings["rounds"]), **part.settings))
-        self.text("""`bench/report bursts` measures this section separately. {} The versions were zklua {zklua} and
-            Apache ZooKeeper {apache}.""".format(hardware(part), **part.versions))
+        self.own_machine("bursts", " and Apache ZooKeeper {apache}")
         self.blocks += burst_tables(part, SERVERS)
         self.text("Waits, times and peak memory appear in %s, and counts if zklua's is higher." % link_to(NOT_AHEAD))
         for row in part.settings["rows"]:
@@ -485,8 +556,7 @@ class Page:
             from the call of `put` to the start of the handler. {} of {seconds:g} s.
             [bench/README.md](../../bench/README.md#fleet) describes the method.
             """.format(method(part.settings["rounds"]), **part.settings))
-        self.text("""`bench/report fleet` measures this section separately. {} The versions were zklua {zklua} and
-            Redis {redis}.""".format(hardware(part), **part.versions))
+        self.own_machine("fleet", " and Redis {redis}")
         self.blocks += [table(["workload", "puts per second", "backlog", "items due tomorrow", "time of a job, s"], [
             [row["label"], *(rounded(row[key]) for key in ("rate", "backlog", "delayed", "job_s"))]
             for row in part.settings["rows"]]), fleet_table(part, ["zklua", "plain", "redis"])]
@@ -504,8 +574,6 @@ class Page:
                 own, redis = (cell(part, case, one, figure) for one in QUEUES)
                 self.judge("%s, %d worker%s: %s" % (row["label"], count, "s" * (count > 1), FLEET_FIGURES[figure]),
                            "redis", own, redis, figure == "rate")
-                if case in HEADLINES:
-                    self.headline(HEADLINES[case], "redis", *(estimate(part, case, one, figure) for one in QUEUES))
 
     def failover(self) -> None:
         part = self.results["failover"]

@@ -16,6 +16,7 @@ import contention as contention_bench
 import failover as failover_bench
 import fleet as fleet_bench
 import machine
+import systems
 import workloads
 from peers import ROOT, Apache, InMemory, Zklua, alternate, parse, run
 from releases import CURRENT, Release
@@ -40,10 +41,11 @@ WORKLOADS = ["lock", "semaphore", "barrier", "queue", "tasks", "group", "discove
 class Scale:
     rounds: int = 5
     slow_rounds: int = 3
-    long_rounds: int = 1  # recipes, bursts, and the peers under contention; the summary has none of these
+    long_rounds: int = 1  # recipes, bursts, clients' hand-offs, and peers under contention; none is in the summary
     seconds: float = 0.4
     contention_s: float = contention_bench.Settings.seconds
     fleet: fleet_bench.Settings = fleet_bench.Settings()
+    comparison: systems.Settings = systems.Settings()
     burst_sizes: tuple[float, ...] = tuple(bursts_bench.Settings.sizes)
     fault_s: float = failover_bench.Settings.seconds
     healthy_s: float = failover_bench.HEALTHY_S
@@ -53,12 +55,13 @@ class Scale:
     sessions: int = 5000
     waiters: tuple[int, ...] = (10, 100, 1000)
     cached_nodes: int = 100000
-    divisor: int = 1  # of request counts, recipe sizes and the backlog
+    divisor: int = 1  # of request counts and recipe sizes
 
 
 SMOKE = Scale(rounds=1, slow_rounds=1, seconds=0.05, warm_up_s=0.5, nodes=(1000, 5000), sessions=200, waiters=(100,),
               cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2, burst_sizes=(0.01,),
-              fleet=fleet_bench.Settings(seconds=0.5, workers=(2,)), herd=20)
+              fleet=fleet_bench.Settings(seconds=0.5, workers=(2,)), herd=20,
+              comparison=systems.Settings(warm_up_s=0, seconds=0.5, backlogs=(200, 1000), jobs=200))
 
 
 def benchmark(name: str) -> ModuleType:
@@ -79,6 +82,7 @@ class Session:
         # 0.1 has no ensembles, no nginx support and few recipes.
         self.releases = {name: one for name, one in self.all_releases.items()
                          if not machine.version_of(one.executable, "--version").startswith("0.1.")}
+        self.executables = {name: one.executable for name, one in self.releases.items()}
         part.versions["zklua"] = machine.version_of(CURRENT.executable, "--version")
 
     def compare(self, case: str, subjects: Iterable[str], rounds: int, measure: Callable[[str], Figures]) -> None:
@@ -91,6 +95,11 @@ class Session:
 
     def note_apache(self, server: Any) -> None:
         self.part.versions.update(apache=server.version(), java=machine.version_of("java", "--version"))
+
+    def note_clients(self) -> None:
+        self.part.versions.update(kazoo=machine.package_version("python3-kazoo"),
+                                  curator=machine.package_version("libcurator-recipes-java"),
+                                  java=machine.version_of("java", "--version"))
 
 
 def server_bench() -> Any:
@@ -163,8 +172,7 @@ def footprint(session: Session) -> None:
 
 
 def bursts(session: Session) -> None:
-    bursts_bench.measure(session.part,
-                         {**{name: one.executable for name, one in session.releases.items()}, "apache": None},
+    bursts_bench.measure(session.part, {**session.executables, "apache": None},
                          bursts_bench.Settings(session.scale.long_rounds, session.scale.burst_sizes))
 
 
@@ -198,41 +206,45 @@ def clients(session: Session) -> None:
 
 def locks(session: Session) -> None:
     scale, run_client = session.scale, client_runner(session)
+    with contextlib.ExitStack() as stack:
+        systems.measure_lock(session.part, stack, session.executables,
+                             dataclasses.replace(scale.comparison, rounds=scale.rounds))
     port = session.started(Zklua(CURRENT.build)).port
     count = 1000 // scale.divisor
-    session.part.versions.update(kazoo=machine.package_version("python3-kazoo"),
-                                 curator=machine.package_version("libcurator-recipes-java"))
-    session.part.settings.update(waiters=scale.waiters, rounds=scale.slow_rounds, count=count)
+    session.note_clients()
+    session.part.settings.update(waiters=scale.waiters, rounds=scale.slow_rounds, count=count,
+                                 handoff_rounds=scale.long_rounds)
     styles = {"zklua-with": ["with"], "zklua-plain": ["plain"]}
     session.compare("free", ["zklua", *styles, "kazoo"], scale.slow_rounds,
                     lambda subject: run_client(subject, "lock", port, count, *styles.get(subject, [])))
     for waiters in scale.waiters:
         session.compare("handoff %d" % waiters, [*session.releases, "zklua-apart", "kazoo", "curator"],
-                        scale.slow_rounds, lambda subject: run_client(
+                        scale.long_rounds, lambda subject: run_client(
                             subject, "handoff", port, waiters, *(["apart"] if subject == "zklua-apart" else [])))
+
+
+def queue(session: Session) -> None:
+    session.note_clients()
+    systems.measure_queue(session.part, session.stack, session.executables,
+                          dataclasses.replace(session.scale.comparison, rounds=session.scale.rounds))
 
 
 def contention(session: Session) -> None:
     scale = session.scale
-    session.part.versions.update(kazoo=machine.package_version("python3-kazoo"),
-                                 curator=machine.package_version("libcurator-recipes-java"))
-    settings = contention_bench.Settings(scale.slow_rounds, scale.long_rounds, scale.contention_s,
-                                         contention_bench.Settings.backlog // scale.divisor)
-    contention_bench.measure(session.part, session.stack,
-                             {name: one.executable for name, one in session.releases.items()},
-                             contention_bench.PEERS, settings)
+    session.note_clients()
+    contention_bench.measure(session.part, session.stack, session.executables, contention_bench.PEERS,
+                             contention_bench.Settings(scale.slow_rounds, scale.long_rounds, scale.contention_s))
 
 
 def fleet(session: Session) -> None:
-    executables = {name: one.executable for name, one in session.releases.items()}
-    fleet_bench.measure(session.part, {**executables, fleet_bench.FLOOR: CURRENT.executable}, True,
+    fleet_bench.measure(session.part, {**session.executables, fleet_bench.FLOOR: CURRENT.executable}, True,
                         dataclasses.replace(session.scale.fleet, rounds=session.scale.slow_rounds))
 
 
 def failover(session: Session) -> None:
-    executables = {name: one.executable for name, one in session.releases.items()}
-    failover_bench.measure_herd(session.part, executables, session.scale.rounds, session.scale.herd)
-    failover_bench.measure_faults(session.part, session.stack, executables, failover_bench.PEERS,
+    session.note_clients()
+    failover_bench.measure_herd(session.part, session.executables, session.scale.rounds, session.scale.herd)
+    failover_bench.measure_faults(session.part, session.stack, session.executables, failover_bench.PEERS,
                                   failover_bench.Settings(session.scale.slow_rounds, session.scale.fault_s))
 
 
@@ -265,5 +277,5 @@ def nginx(session: Session) -> None:
 
 PARTS: dict[str, Callable[[Session], None]] = {
     part.__name__: part
-    for part in (server, ensemble, footprint, bursts, clients, locks, contention, fleet, failover, healthy, recipes,
-                 nginx)}
+    for part in (server, ensemble, footprint, bursts, clients, locks, queue, contention, fleet, failover, healthy,
+                 recipes, nginx)}

@@ -50,7 +50,7 @@ def draw_server(server: Part, directory: pathlib.Path) -> None:
 
 
 def draw_locks(locks: Part, directory: pathlib.Path) -> None:
-    bars(directory / "performance-locks.svg", "Lock hand-offs per second", {
+    bars(directory / "performance-locks.svg", "Lock hand-offs per second, all clients on zklua's server", {
         "{:,} waiters".format(count): {subject: estimate(locks, "handoff %d" % count, subject, "rate")
                                        for subject in LOCKERS} for count in locks.settings["waiters"]})
 

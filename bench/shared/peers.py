@@ -32,7 +32,7 @@ def unpacked(name: str) -> str:
 
 
 # The benchmarks and their child processes start these programs by name.
-os.environ["PATH"] = "".join(root + "/usr/bin:" for root in map(unpacked, ("luajit", "redis")) if root) \
+os.environ["PATH"] = "".join(root + "/usr/bin:" for root in map(unpacked, ("luajit", "redis", "etcd")) if root) \
     + os.environ["PATH"]
 
 
@@ -91,6 +91,13 @@ def print_table(title, header, rows):
     sys.stdout.flush()
 
 
+def cpu_s_of(pid: int) -> float:
+    """The CPU time of a process, including its threads that have ended, in steps of 10 ms."""
+    fields = pathlib.Path("/proc/%d/stat" % pid).read_text().rsplit(")", 1)[1]
+    user, system = fields.split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
 class Server:
     """What the servers below have in common. They say `command()`."""
     protocol = "zookeeper"
@@ -122,6 +129,17 @@ class Server:
             sys.exit("%s does not start:\n%s" % (" ".join(self.command()), self.log()[-2000:]))
         return float(took_ms) / 1000
 
+    def start_untimed(self) -> None:
+        """Runs the server until it has a `mode`."""
+        with open(self.directory + "/log", "ab") as log:
+            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                                            cwd=self.directory)
+        deadline = time.monotonic() + START_TIMEOUT_S
+        while not self.mode():
+            if self.process.poll() is not None or time.monotonic() > deadline:
+                sys.exit("%s does not start:\n%s" % (" ".join(self.command()), self.log()[-2000:]))
+            time.sleep(0.05)
+
     def log(self):
         return pathlib.Path(self.directory, "log").read_text(errors="replace")
 
@@ -144,10 +162,7 @@ class Server:
         return self.rss_kb()
 
     def cpu_s(self):
-        """CPU time since it was started; in steps of 10 ms."""
-        fields = pathlib.Path("/proc/%d/stat" % self.process.pid).read_text().rsplit(")", 1)[1]
-        user, system = fields.split()[11:13]
-        return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+        return cpu_s_of(self.process.pid)
 
     def stop_process(self, number=signal.SIGTERM):
         if self.process is not None and self.process.poll() is None:
@@ -188,15 +203,7 @@ class ZooKeeper(Server):
     def start(self, wanted: str = "/") -> float | None:
         if self.is_timed:
             return super().start(wanted)
-        with open(self.directory + "/log", "ab") as log:
-            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                            cwd=self.directory)
-        deadline = time.monotonic() + START_TIMEOUT_S
-        while not self.mode():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                sys.exit("%s does not start:\n%s" % (" ".join(self.command()), self.log()[-2000:]))
-            time.sleep(0.05)
-        return None
+        return self.start_untimed()
 
     def prepare(self):
         self.configuration = self.directory + "/zoo.cfg"
@@ -360,7 +367,7 @@ class Redis(Server):
 
 
 class Etcd(Server):
-    """A member of an etcd cluster with default settings. It listens only on `host`; hosts.py starts it."""
+    """A member of an etcd cluster with default settings. It listens only on `host`."""
     protocol = "etcd"
     host = "127.0.0.1"
 
@@ -368,9 +375,14 @@ class Etcd(Server):
         self.executable = executable
         super().__init__(build, parent)
 
-    def join(self, number, hosts):
+    def join(self, number, hosts, peer_port=2380):
         self.number = number
-        self.urls = {member: "http://%s:2380" % host for member, host in hosts.items()}
+        self.urls = {member: "http://%s:%d" % (host, peer_port) for member, host in hosts.items()}
+
+    def start(self) -> None:
+        """Runs it as a cluster of one. hosts.py starts larger ones."""
+        self.join(1, {1: self.host}, free_port())
+        self.start_untimed()
 
     def command(self):
         peer, client = self.urls[self.number], "http://%s:%d" % (self.host, self.port)

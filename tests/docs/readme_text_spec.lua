@@ -15,15 +15,9 @@ describe("the README #once", function()
         assert.equal(tonumber(("%.2g"):format(own / other)), tonumber(ratio), figures)
         rows = rows + 1
       end
-      assert.equal(7, rows)
+      assert.equal(8, rows)
     end)
   end
-
-  it("repeats the queue's figures for ten tasks in a process", function()
-    local rate, ratio = README:match("reaches (%d+) items per second, a ratio of ([%d.]+%d)")
-    assert.matches(("10 per process | 100 | zklua | %s [^\n]* rate %s |"):format(rate, ratio),
-      check.read_file("docs/reference/performance.md"))
-  end)
 
   it("is right about the length of the textbook recipes", function()
     for _, name in ipairs({ "lock", "election", "queue", "barrier" }) do

@@ -9,10 +9,11 @@ local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "f
   "watch_bytes", "restarted", "restart_s", "from_log_s", "memory_kb", "max_ms", "cpu_ms", "echo_p50_us",
   "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests", "pause_s", "failed", "moves",
   "connections", "traffic_kb", "p50_ms", "p99_ms", "rss_mib", "wait_s", "loop_s", "burst_s", "before_mib", "peak_mib",
-  "elections", "disconnects", "errors", "node_bytes", "churned_mib", "restarted_mib" }
+  "elections", "disconnects", "errors", "node_bytes", "churned_mib", "restarted_mib", "fsyncs" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
-  ["zklua-with"] = 1, ["zklua-plain"] = 0.5, c_client = 2, kazoo = 2, curator = 2, redis = 2 }
+  ["zklua-with"] = 1, ["zklua-plain"] = 0.5, c_client = 2, kazoo = 2, curator = 2, redis = 2,
+  ["curator-apache"] = 4, etcd = 5 }
 
 local function part(settings, cases)
   local rounds = {}
@@ -32,7 +33,7 @@ local function part(settings, cases)
     machine = { processor = "Z80", cpus = "2", kind = "machine", memory = "1 GiB", system = "Debian", kernel = "6.1",
       file_system = "ext4" },
     versions = { zklua = "0.6.0", apache = "3.9.3", java = "17", c_client = "3.8.0", kazoo = "2.8", curator = "5.4",
-      redis = "7.0" } }
+      redis = "7.0", etcd = "3.4" } }
 end
 
 describe("bench/report --saved #once", function()
@@ -40,6 +41,8 @@ describe("bench/report --saved #once", function()
 
   before_each(function()
     directory = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-report-XXXXXX"))
+    local systems = { rounds = 5, warm_up_calls = 30000, seconds = 1, backlogs = { 200, 20000 }, jobs = 1000,
+      contenders = 10 }
     results = {
       server = part({ cases = { { "get", 1, 1 }, { "set", 1, 1 } }, creates_max = 10 }, { "get 1 1", "set 1 1" }),
       ensemble = part({ cases = { { "set", 1, "leader" } }, failovers = 3 }, { "set 1 leader", "failover" }),
@@ -47,7 +50,9 @@ describe("bench/report --saved #once", function()
       bursts = part({ deadline_s = 45, rows = { { name = "reload 2", label = "2 clients" } }, churns = { 10 } },
         { "reload 2", "churn 10" }),
       clients = part({ windows = { 1000 } }, { "get 1000" }),
-      locks = part({ waiters = { 1000 }, count = 10 }, { "free", "handoff 1000" }),
+      locks = part({ waiters = { 1000 }, count = 10, handoff_rounds = 3, systems = systems },
+        { "contended", "free", "handoff 1000" }),
+      queue = part({ systems = systems }, { "worker 200", "worker 20000" }),
       contention = part({ peer_rounds = 1, backlog = 20000, rows = {
         { name = "queue", label = "queue, 1 worker", base = "queue", processes = 1 },
         { name = "queue-8", label = "queue, 8 processes", base = "queue", processes = 8 },
@@ -137,9 +142,13 @@ describe("bench/report --saved #once", function()
   it("gives a comparison the ratio of its printed figures in its section, the summary and the losses", function()
     local fleet, pauses = results.fleet.rounds["backlog 100"], results.failover.rounds["apache-leader-stopped read"]
     fleet.zklua[1].rate, fleet.redis[1].rate = 754, 986
+    local worker = results.queue.rounds["worker 200"]
+    worker.zklua[1].rate, worker.redis[1].rate = 754, 986
     pauses.zklua[1].pause_s, pauses.kazoo[1].pause_s = 0.26, 0.24
     local page = report().page
-    has(page, "| queue items per second, 100 workers with jobs of 0.1 s | 750 | 990 | Redis | 0.76 |")
+    has(page, "| jobs per second of one queue worker, backlog of 200 | 750 | 990 | Redis | 0.76 |")
+    has(page, "| backlog of 200 | Redis | 990 | 0.76 |")
+    has(page, "| backlog of 200: jobs per second | Redis | 0.76 | behind |")
     has(page, "| rate 0.76 |")
     has(page, "| backlog, 100 workers: items per second | Redis | 0.76 | behind |")
     has(page, "| 0.3 / 0.2 / 200 | 1.5 / 0.0015 |")
@@ -162,14 +171,26 @@ describe("bench/report --saved #once", function()
     for i, size in ipairs({ 50, 55, 45 }) do
       nodes.zklua[i] = { data_bytes = 100, restarted = size * 2 ^ 20, restart_s = size / 100, from_log_s = 1 }
     end
-    results.locks.rounds["handoff 100"] = { ["zklua-apart"] = { { rate = 1500 }, { rate = 1800 }, { rate = 1200 } },
-      curator = { { rate = 1000 } } }
+    results.locks.rounds.contended.zklua = { { rate = 1500 }, { rate = 1800 }, { rate = 1200 } }
     local page = report().page
     has(page, "| resident MiB after a restart, 10 nodes | 50 ±10% |")
     has(page, "| restart from a snapshot, ms, 10 nodes | 500 ±10% |")
-    has(page, "| lock hand-offs per second between sessions | 1,500 ±20% | 1,000 | Curator | 1.5 |")
+    has(page, "| lock hand-offs per second between sessions | 1,500 ±20% | 250 | Curator on Apache ZooKeeper | 6 |")
     has(page, "under one parent. Each figure is the median of 3 interleaved rounds.")
     has(page, "the median of 3 interleaved rounds of 1,000 hand-offs")
+  end)
+
+  it("compares the lock and the queue with the fastest system of each kind in the summary", function()
+    results.locks.rounds.contended.etcd = { { rate = 400, cpu_us = 10, server_us = 90 } }
+    results.queue.rounds["worker 20000"].curator[1].rate = 10
+    local result = report()
+    local summary = result.page:match("\n## Summary\n(.-)\n## ")
+    has(summary, "| lock hand-offs per second between sessions | 1,000 | 400 | etcd | 2.5 |")
+    has(summary, "backlog of 200 | 1,000 | 500 | Curator on zklua's server | 2 |")
+    assert.falsy(summary:find("20,000", 1, true))
+    has(result.page, "| 10 sessions | etcd | 400 | 2.5 | - | - | 10 | 90 |")
+    has(result.page, "| backlog of 20,000 | Curator on zklua's server | 10 | 100 |")
+    has(result.stdout, "| backlog of 200 | 0.3 | 130 | 7.7 |")
   end)
 
   it("lists what is behind a peer, level with it, or grows with size", function()
@@ -291,18 +312,18 @@ describe("bench/report --saved #once", function()
 
     it("names the version of zklua that each section measured", function()
       report()
-      only("locks")
-      results.locks.versions.zklua = "0.7.0"
+      only("recipes")
+      results.recipes.versions.zklua = "0.7.0"
       local page = report().page
-      has(page, "## Locks Measured with zklua 0.7.0.")
+      has(page, "## Recipes as they grow Measured with zklua 0.7.0.")
       has(page, "## Clients Measured with zklua 0.6.0.")
       assert.falsy(page:match("^.-\n## "):find("0.6.0", 1, true))
     end)
 
     it("adds the fleet from another machine, and still rejects that machine for other parts", function()
-      local introduction, locks = report().page:match("^.-\n## "), results.locks
+      local introduction, clients = report().page:match("^.-\n## "), results.clients
       only("fleet")
-      results.fleet.machine.cpus, locks.machine.cpus = "64", "64"
+      results.fleet.machine.cpus, clients.machine.cpus = "64", "64"
       results.fleet.rounds["idle 100"].redis[1].p50_ms = 25
       results.fleet.rounds["backlog 100"].zklua[1] = { rate = 450, requests = 7, traffic_kb = 2, rss_mib = 8 }
       local page = report().page
@@ -313,19 +334,19 @@ describe("bench/report --saved #once", function()
       has(page, "| backlog | 100 | zklua | 450 | 7 | 2 | - | - | - | 8 | rate 0.9 | - |")
       has(page, "| idle, 100 workers: median delay, ms | Redis | 4 | behind |")
 
-      results.locks = locks
+      results.clients = clients
       has(report().stderr, "describes a different machine")
     end)
 
     it("keeps a page from another machine, and does not mix smoke results into it", function()
       local before = report().page
-      only("contention")
-      results.contention.rounds.queue.zklua[1].rate = 1
-      results.contention.smoke = true
+      only("clients")
+      results.clients.rounds["get 1000"].zklua[1].rate = 1
+      results.clients.smoke = true
       local result = report()
       assert.same({ 1, before }, { result.code, result.page })
 
-      results.contention.smoke, results.contention.machine.cpus = false, "64"
+      results.clients.smoke, results.clients.machine.cpus = false, "64"
       result = report()
       assert.same({ 1, before }, { result.code, result.page })
       has(result.stderr, "describes a different machine")
@@ -333,13 +354,13 @@ describe("bench/report --saved #once", function()
   end)
 
   it("writes no page if a part is missing or comes from another machine", function()
-    local locks = results.locks
-    results.locks = nil
+    local clients = results.clients
+    results.clients = nil
     local result = report()
     assert.same({ 1, false }, { result.code, result.page or false })
-    has(result.stderr, "first measure locks")
+    has(result.stderr, "first measure clients")
 
-    results.locks, locks.machine.cpus = locks, "64"
+    results.clients, clients.machine.cpus = clients, "64"
     result = report()
     assert.same({ 1, false }, { result.code, result.page or false })
     has(result.stderr, "different machines")
