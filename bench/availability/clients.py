@@ -121,8 +121,12 @@ class EtcdClient(Client):
     PUT = b"\x0a\x01k\x12" + bytes([len(VALUE)]) + VALUE.encode()  # key = "k", value = VALUE
     RANGE = b"\x0a\x01k\x38\x01"  # key = "k", serializable = true
 
+    @staticmethod
+    def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
+        return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
+
     def send_frame(self, kind: int, flags: int, stream: int, payload: bytes = b"") -> None:
-        self.writer.write(len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload)
+        self.writer.write(self.frame(kind, flags, stream, payload))
 
     async def receive_frame(self) -> tuple[int, int, int]:
         """Returns the type, flags and stream."""
@@ -150,9 +154,11 @@ class EtcdClient(Client):
         stream = next(self.streams)
         headers = {":method": "POST", ":scheme": "http", ":authority": self.host, ":path": path,
                    "content-type": "application/grpc", "te": "trailers"}
-        self.send_frame(self.HEADERS, self.END_HEADERS, stream, b"".join(
-            b"\0%c%s%c%s" % (len(name), name.encode(), len(value), value.encode()) for name, value in headers.items()))
-        self.send_frame(self.DATA, self.END_STREAM, stream, struct.pack(">?I", False, len(message)) + message)
+        block = b"".join(
+            b"\0%c%s%c%s" % (len(name), name.encode(), len(value), value.encode()) for name, value in headers.items())
+        data = struct.pack(">?I", False, len(message)) + message
+        self.writer.write(self.frame(self.HEADERS, self.END_HEADERS, stream, block)  # one packet for both frames
+                          + self.frame(self.DATA, self.END_STREAM, stream, data))
         return stream
 
     async def receive(self) -> tuple[int, bool]:

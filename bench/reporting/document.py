@@ -479,7 +479,8 @@ class Page:
             includes what the JIT compiler still does after that.""" % method(part.settings["handoff_rounds"]))
         self.text("""Within a session zklua needs one round trip for a hand-off, where kazoo and Curator need two. In
             the rows "two sessions", neighbors in the queue have different sessions, so zklua needs two as well. Use
-            those rows to judge a lock that is shared between processes.""")
+            those rows to judge a lock that is shared between processes. Joining the wait queue is not timed, except for
+            the waiters that a zklua client keeps in memory until it has room for them.""")
         figures = ["rate", "cpu_us"]
         self.blocks.append(table(["workload", "client", *(FIGURES[figure][0] for figure in figures)], [
             row for count in part.settings["waiters"]
