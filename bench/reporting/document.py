@@ -110,7 +110,8 @@ def system_table(part: Part, cases: dict[str, str], subjects: list[str], unit: s
     for (case, label), subject in itertools.product(cases.items(), subjects):
         if subject in part.rounds[case]:
             own, rate = (cell(part, case, one, "rate") for one in ("zklua", subject))
-            rows.append([label, SYSTEM_NAMES.get(subject, subject), rate, "-" if subject == "zklua" else ratio(own, rate),
+            rows.append([label, SYSTEM_NAMES.get(subject, subject), rate,
+                         "-" if subject == "zklua" else ratio(own, rate),
                          *(cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
                            for figure in SYSTEM_FIGURES)])
     return table(["workload", "system", unit + " per second", "zklua's ratio", *SYSTEM_FIGURES.values()], rows)
@@ -121,7 +122,8 @@ def lock_cases(part: Part) -> dict[str, str]:
 
 
 def queue_cases(part: Part) -> dict[str, str]:
-    return {"worker %d" % backlog: "backlog of {:,}".format(backlog) for backlog in part.settings["systems"]["backlogs"]}
+    return {"worker %d" % backlog: "backlog of {:,}".format(backlog)
+            for backlog in part.settings["systems"]["backlogs"]}
 
 
 def contention_cells(part: Part, row: dict[str, Any], subject: str) -> dict[str, str]:
