@@ -16,23 +16,22 @@ from clients import EtcdClient  # noqa: E402
 LEASE_S = 40
 
 
-class Contender(EtcdClient):
+class Contender:
     """In the messages, every number and length must be below 128, so that it takes one byte."""
 
     def __init__(self, port: int, lease: int) -> None:
-        super().__init__("127.0.0.1", port, writes=False)
-        self.lease = lease
+        self.client, self.lease = EtcdClient("127.0.0.1", port, writes=False), lease
 
     async def call(self, path: str, message: bytes) -> None:
-        stream = self.request(path, message)
-        while (reply := await self.receive())[0] != stream:
+        stream = self.client.request(path, message)
+        while (reply := await self.client.receive())[0] != stream:
             pass
         if not reply[1]:
             sys.exit("etcd refused " + path)
 
     async def open(self) -> None:
-        self.reader, self.writer = await asyncio.open_connection(self.host, self.port)
-        await self.handshake()
+        self.client.reader, self.client.writer = await asyncio.open_connection(self.client.host, self.client.port)
+        await self.client.handshake()
         await self.call("/etcdserverpb.Lease/LeaseGrant", b"\x08%c\x10%c" % (LEASE_S, self.lease))
 
     async def contend(self, deadline: float) -> list[float]:
@@ -48,7 +47,7 @@ class Contender(EtcdClient):
 
     async def close(self) -> None:
         await self.call("/etcdserverpb.Lease/LeaseRevoke", b"\x08%c" % self.lease)
-        self.writer.close()
+        self.client.writer.close()
 
 
 async def main() -> None:

@@ -293,7 +293,7 @@ class Page:
         if self.plots:
             self.blocks.append("![%s](performance-%s.svg)" % (description, name))
 
-    def headline(self, what: str, peer: str, own: Estimate, other: Estimate, names: dict[str, str] = NAMES) -> None:
+    def headline(self, what: str, peer: str, own: Estimate, other: Estimate, *, names: dict[str, str] = NAMES) -> None:
         self.headlines.append([what, own.with_spread(), other.with_spread(), names[peer],
                                ratio(own, other), link_to(self.heading)])
 
@@ -322,7 +322,7 @@ class Page:
                 self.judge("%s: %s per second" % (label, unit), peer, rates["zklua"], rates[peer], True, SYSTEM_NAMES)
             for peers in rivals if case in HEADLINES else []:
                 best = max(peers, key=lambda peer: rates[peer].value)
-                self.headline(HEADLINES[case], best, rates["zklua"], rates[best], SYSTEM_NAMES)
+                self.headline(HEADLINES[case], best, rates["zklua"], rates[best], names=SYSTEM_NAMES)
 
     def pair(self, part: Part, case: str, what: str, figure: str) -> list[str]:
         """A figure of zklua's server and of Apache's."""
