@@ -376,7 +376,7 @@ end
 -- The executable's own, in src/main.
 local OF_THE_EXECUTABLE = {
   ["zklua.changes"] = true, ["zklua.command"] = true, ["zklua.http"] = true, ["zklua.line_editor"] = true,
-  ["zklua.installation"] = true,
+  ["zklua.installation"] = true, ["zklua.long_integers"] = true,
   ["zklua.past"] = true, ["zklua.text"] = true,
 }
 

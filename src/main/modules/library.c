@@ -16,6 +16,7 @@ int luaopen_zklua_core(lua_State *L);
 int luaopen_zklua_http(lua_State *L);
 int luaopen_zklua_installation(lua_State *L);
 int luaopen_zklua_line_editor(lua_State *L);
+int luaopen_zklua_long_integers(lua_State *L);
 int luaopen_zklua_text(lua_State *L);
 int luaopen_zklua_zoo_cfg_keys(lua_State *L);
 int luaopen_luv(lua_State *L);
@@ -141,6 +142,7 @@ void zkl_library_open(lua_State *L)
         { "zklua.http", luaopen_zklua_http },
         { "zklua.installation", luaopen_zklua_installation },
         { "zklua.line_editor", luaopen_zklua_line_editor },
+        { "zklua.long_integers", luaopen_zklua_long_integers },
         { "zklua.past", luaopen_zklua_past },
         { "zklua.text", luaopen_zklua_text },
         { "zklua.zoo_cfg_keys", luaopen_zklua_zoo_cfg_keys },

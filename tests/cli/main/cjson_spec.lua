@@ -52,6 +52,27 @@ describe("the executable's cjson", function()
       same("[0.3,0.33333333333333]", cjson.encode({ 0.1 + 0.2, 1 / 3 }))]=])
   end)
 
+  it("runs no Lua code for each entry of a value without long integers", function()
+    run([=[
+      local function steps(size)
+        local value, count = {}, 0
+        for n = 1, size do
+          value[n] = { id = n, name = "item", share = n / 7 }
+        end
+        debug.sethook(function() count = count + 1 end, "", 1)
+        cjson.decode(cjson.encode(value))
+        debug.sethook()
+        return count
+      end
+      same(steps(1), steps(100))]=])
+  end)
+
+  it("finds a long integer at the greatest depth", function()
+    run([=[
+      local text = ("["):rep(1000) .. "1099511627776123" .. ("]"):rep(1000)
+      same(text, cjson.encode(cjson.decode(text)))]=])
+  end)
+
   it("fails for what lua-cjson rejects", function()
     run([=[
       fails("Expected", cjson.decode, "[1099511627776123")

@@ -12,6 +12,7 @@ local ESCAPES = { ["\\\\"] = "\\u005c", ['\\"'] = "\\u0022" }
 
 local next, type = next, type
 local open = package.preload.cjson -- nil outside the executable
+local long_integers = open and require "zklua.long_integers"
 
 local M = {}
 
@@ -22,25 +23,6 @@ local M = {}
 local function is_long(value, least)
   return type(value) == "number" and (value >= least or value <= -least) and value % 1 == 0
     and value >= -INTEGER_END and value < INTEGER_END
-end
-
--- Whether a table has a value of magnitude `least` or more, or a key that lua-cjson may get wrong. Few tables do.
----@param value table
----@param least number
----@return boolean
-local function has_long(value, least)
-  local index = 1
-  for key, item in next, value do
-    local kind = type(item)
-    if kind == "number" and (item >= least or item <= -least) or kind == "table" and has_long(item, least) then
-      return true
-    elseif key == index then
-      index = index + 1
-    elseif type(key) == "number" and is_long(key, math.min(least, INDEX_END)) then
-      return true
-    end
-  end
-  return false
 end
 
 -- Returns a copy of `value` with strings for its long integers.
@@ -84,7 +66,7 @@ end
 local function encode(cjson, value, mark)
   local ok, text = pcall(cjson.encode, value)
   local least = 10 ^ cjson.encode_number_precision()
-  if not (ok and has_long({ value }, least)) then
+  if not (ok and long_integers.in_value(value, least)) then
     return ok, text
   end
   ok, text = pcall(cjson.encode, with_marks(cjson, value, least, mark))
@@ -98,7 +80,7 @@ end
 ---@return boolean ok, any result
 local function decode(cjson, text, mark)
   local ok, value = pcall(cjson.decode, text)
-  if not (ok and has_long({ value }, LONG)) then
+  if not (ok and long_integers.in_text(text) and long_integers.in_value(value, LONG)) then
     return ok, value
   end
   local function quote(word)
