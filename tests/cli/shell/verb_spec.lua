@@ -40,6 +40,20 @@ describe("a verb", function()
     end)
   end
 
+  it("builds its parser once, and keeps nothing of an earlier line", function()
+    local send = { arguments = MAIL.arguments, options = { { "-t --to NAME", "whom", repeatable = true } } }
+    local argparse = getmetatable(require("argparse")())
+    local built = spy.on(argparse.__index, "add_help")
+    finally(function() built:revert() end)
+    assert.same({ path = "/a", data = { "x" }, to = { "you" }, yes = true },
+      verb.read("send", send, { "-t", "you", "/a", "x", "--yes" }))
+    local calls = #built.calls
+    assert.is_nil(verb.read("send", send, { "-t", "them", "/a", "y", "-q" }))
+    assert.same({ path = "/b", data = {}, to = {} }, verb.read("send", send, { "/b" }))
+    assert.is_true(calls > 0)
+    assert.equal(calls, #built.calls)
+  end)
+
   it("is asked for its help by -h alone, for among others that may be data", function()
     for line, asks in pairs({ ["-h"] = true, ["/a --help"] = true, ["/a -h"] = false, ["-- -h"] = false }) do
       local list = {}

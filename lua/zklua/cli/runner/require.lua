@@ -59,6 +59,9 @@ return function(runtime)
   end
 
   return function(name)
+    if loaded[name] then
+      return loaded[name]
+    end
     local task, other = runtime:current() or false, loading[name]
     while not loaded[name] and other do
       if waits_for(task, other) then

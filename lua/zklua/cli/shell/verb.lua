@@ -191,14 +191,20 @@ local function argument_of(argument)
 end
 M.argument_of = argument_of
 
-local function parser_of(name, verb)
-  local parser = argparse(name):add_help(false)
+local parsers = setmetatable({}, { __mode = "k" }) -- by command; building one costs more than most commands
+
+local function parser_of(verb)
+  if parsers[verb] then
+    return parsers[verb]
+  end
+  local parser = argparse("zklua"):add_help(false)
   add_options(parser, verb.options or {})
   add_options(parser, M.COMMON, true)
   for _, argument in ipairs(verb.arguments or {}) do
     local target, count, shown = argument_of(argument)
     parser:argument(shown):target(target):args(count ~= "" and count or 1):description(argument[2])
   end
+  parsers[verb] = parser
   return parser
 end
 
@@ -254,23 +260,31 @@ local function problem_of(name, said, lacks_separator)
   return (said:gsub("\n", ". "))
 end
 
--- Returns the words with typographic dashes of options replaced. Data, and all that follows `--`, is left as typed.
-local function with_hyphens(verb, list)
-  local known, takes_data = {}, verb.runs_others
+-- Whether a word such as "-v" or "--version=3" names an option of the command.
+local function declares(verb, word)
+  local name = word:match("^[^=]*")
   for _, options in ipairs({ verb.options or {}, M.COMMON }) do
     for _, option in ipairs(options) do
       for _, one in ipairs((names_of(option))) do
-        known[one] = true
+        if one == name then
+          return true
+        end
       end
     end
   end
+  return false
+end
+
+-- Returns the words with typographic dashes of options replaced. Data, and all that follows `--`, is left as typed.
+local function with_hyphens(verb, list)
+  local takes_data = verb.runs_others
   for _, argument in ipairs(verb.arguments or {}) do
     takes_data = takes_data or argument[1]:find("^DATA")
   end
   local normal, has_ended, has_path = {}, false, false
   for i, word in ipairs(list) do
     local option = words.hyphens(word)
-    local is_data = has_ended or takes_data and has_path and not known[option:match("^[^=]*")]
+    local is_data = has_ended or takes_data and has_path and option ~= word and not declares(verb, option)
     normal[i] = is_data and word or option
     has_ended, has_path = has_ended or word == "--", has_path or not option:find("^%-")
   end
@@ -293,7 +307,7 @@ function M.read(name, verb, list)
   if verb.words then
     normal = verb.words(normal, verb)
   end
-  local ok, args = parser_of(name, verb):pparse(guard_numbers(verb, normal))
+  local ok, args = parser_of(verb):pparse(guard_numbers(verb, normal))
   if not ok then
     local problem = problem_of(name, tostring(args), verb.command and not command)
     return nil, ("%s: %s\nusage: %s"):format(name, problem, M.usage(name, verb))

@@ -2,6 +2,8 @@
 --- says in which order help shows them: `title`, `names`, and `aliases`, other names that people
 --- type, each with the words that it stands for, and `hidden`, names that help leaves out. A verb is
 --- loaded when it is used.
+local unpack = require("zklua.base.compat").unpack
+
 local M = {}
 
 local GROUPS = {
@@ -18,6 +20,18 @@ function M.groups()
   return groups
 end
 
+local folders, aliases = {}, {} -- by name
+for _, group in ipairs(M.groups()) do
+  for _, names in ipairs({ group.names, group.hidden }) do
+    for _, name in ipairs(names) do
+      folders[name] = group.folder
+    end
+  end
+  for name, words in pairs(group.aliases or {}) do
+    aliases[name] = words
+  end
+end
+
 --- The verb called `name` and the name that it has in help, and for an alias the words that go
 --- before others; nil when there is none.
 ---@param name string
@@ -25,24 +39,12 @@ end
 ---@return string|nil name
 ---@return string[]|nil words
 function M.find(name)
-  for _, group in ipairs(M.groups()) do
-    local first, rest = name, {}
-    local alias = group.aliases and group.aliases[name]
-    if alias then
-      first = alias[1]
-      for i = 2, #alias do
-        rest[i - 1] = alias[i]
-      end
-    end
-    for _, names in ipairs({ group.names, group.hidden }) do
-      for _, one in ipairs(names) do
-        if one == first then
-          return require(("zklua.cli.verbs.%s.%s"):format(group.folder, one)), one, rest
-        end
-      end
-    end
+  local words = aliases[name] or { name }
+  local folder = folders[words[1]]
+  if not folder then
+    return nil
   end
-  return nil
+  return require(("zklua.cli.verbs.%s.%s"):format(folder, words[1])), words[1], { unpack(words, 2) }
 end
 
 -- What people type who look for something that has another name here, or is a part of something: letters that are
