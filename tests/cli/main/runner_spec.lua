@@ -167,6 +167,13 @@ describe("zklua", function()
     end)
   end
 
+  it("loads the modules for copies and metrics only for a command that uses them", function()
+    local result = run({ "-s", "memory:" }, { stdin = "create /a\nset /a x\nqueues /\n"
+      .. 'package.loaded["zklua.cli.trees.tree"], package.loaded["zklua.cli.verbs.held.gauges"]\n' })
+    assert.equal(0, result.code, result.stderr)
+    assert.matches("nil%s+nil\n$", result.stdout)
+  end)
+
   it("runs a file of any name, from any directory", function()
     local name = write(os.tmpname(),
       "print(arg[0], arg[-1], require('zklua')._VERSION ~= nil, ...)")

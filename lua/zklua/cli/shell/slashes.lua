@@ -2,10 +2,16 @@
 --- /tenants. Completion also adds a slash, so a person is asked. See `destroys` and `confirms` in verb.lua.
 local connect_string = require "zklua.session.connect_string"
 local servers = require "zklua.session.servers"
-local trees = require "zklua.cli.trees.tree"
 local verbs = require "zklua.cli.shell.verb"
 
 local M = {}
+
+-- Every command loads this file, and only those that copy need the large modules for trees.
+---@param word string
+---@return string|nil servers, string|nil path
+local function servers_of(word)
+  return require("zklua.cli.trees.tree").servers_of(word)
+end
 
 ---@param field boolean|function|nil  of a command's definition
 ---@param args table
@@ -40,7 +46,7 @@ end
 ---@return string|nil
 local function path_in(word, argument_name)
   if argument_name == "FROM" or argument_name == "TO" then
-    return not word:find("^@") and (select(2, trees.servers_of(word)) or word) or nil
+    return not word:find("^@") and (select(2, servers_of(word)) or word) or nil
   end
   return argument_name == "PATH" and word or nil
 end
@@ -50,7 +56,7 @@ end
 ---@return string|nil
 local function chroot_problem(sh)
   local runtime, to = sh.runtime --[[@as zklua.Runtime]], sh.args.to -- TO, or the servers of `restore PATH --to`
-  local is_elsewhere = to and (sh.args.path or trees.servers_of(to))
+  local is_elsewhere = to and (sh.args.path or servers_of(to))
   local text = is_elsewhere and to or servers.find(sh.root._connect.servers or runtime.servers)
   local chroot = type(text) == "string" and connect_string.kind(text) ~= "local" and text:match("/.+/$")
   return chroot and ("the chroot %q ends in a slash"):format(chroot) or nil

@@ -1,8 +1,6 @@
 --- `--prometheus`: runs a listing, and prints its records as the metrics of gauges.lua.
 ---
 --- The listing gets a shell of its own, as in view.lua, which collects the records and notices a PATH without any.
-local gauges = require "zklua.cli.verbs.held.gauges"
-local prometheus = require "zklua.session.prometheus"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local UNKNOWN = "the result is incomplete: %s of %s is unknown, because of an ACL or a limit; see `help %s`"
@@ -53,6 +51,7 @@ end
 ---@param list fun(sh: zklua.Shell, args: table): true|nil, string|nil, string|nil
 ---@return true|nil, string|nil message, string|nil code
 function M.run(sh, listing, words, list)
+  local gauges, prometheus = require "zklua.cli.verbs.held.gauges", require "zklua.session.prometheus"
   local of, records, searched, count = gauges[listing], {}, {}, 0
   for _, word in ipairs(words[1] and words or { "." }) do
     searched[sh:path(word)] = { {} } -- one empty record, for the two gauges of the search itself
