@@ -75,9 +75,9 @@ local function compare(value, path, stat)
 end
 
 -- Returns data and stat for the program. No later wait is woken for this revision, and the fields show it too.
-local function hand_out(value, ...)
+local function hand_out(value, site, line, callers, outer)
   value.is_unseen = false
-  fields.show_newest(value, ...)
+  fields.show_newest(value, site, line, callers, outer)
   return value.data, value.stat
 end
 

@@ -29,11 +29,14 @@ end
 
 --- The program gets the newest data from a method. That begins a round too.
 ---@param value table
----@param ... integer  as for versions.hold
-function M.show_newest(value, ...)
+---@param site integer|nil  this and the following: as for versions.hold
+---@param line integer|nil
+---@param callers integer|nil
+---@param outer integer|nil
+function M.show_newest(value, site, line, callers, outer)
   local number = value.read_count + 1
   value.read_count, value.data_read, value.round_from, value.view = number, number, number, false
-  versions.hold(value.versions, value.newest, ...)
+  versions.hold(value.versions, value.newest, site, line, callers, outer)
 end
 
 --- Returns a field. The handle's `__index` calls it, and not as a tail call.
