@@ -12,6 +12,7 @@ local same = require "zklua.client.same_stat"
 local streams = require "zklua.client.stream"
 
 local unpack = require("zklua.base.compat").unpack
+local hand_out = fields.hand_out
 
 local M = {}
 
@@ -72,13 +73,6 @@ local function compare(value, path, stat)
   if stat == nil or (stat and stat.mzxid) ~= (value.exists and value.stat.mzxid) then
     value:read_again(path)
   end
-end
-
--- Returns data and stat for the program. No later wait is woken for this revision, and the fields show it too.
-local function hand_out(value, site, line, callers, outer)
-  value.is_unseen = false
-  fields.show_newest(value, site, line, callers, outer)
-  return value.data, value.stat
 end
 
 local Live = { age = mirrors.methods.age, close = mirrors.methods.close }

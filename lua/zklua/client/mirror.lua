@@ -247,7 +247,7 @@ function M.handle(state, methods, shown, find)
   handle._guard = not find and state.runtime:when_dropped(function()
     state:finish("CLOSED: garbage-collected", "CLOSED")
   end) or nil
-  return setmetatable(handle, {
+  local index = setmetatable({}, { -- a method is found without a call
     __index = function(_, key)
       local read = shown[key]
       if read and read ~= true then
@@ -261,11 +261,15 @@ function M.handle(state, methods, shown, find)
           return stale_since(state) ~= nil
         end
         return state[key]
-      elseif key == "_state" then
-        return find(key)
       end
-      return methods[key]
+      return key == "_state" and find(key) or nil
     end,
+  })
+  for name, method in pairs(methods) do
+    index[name] = method
+  end
+  return setmetatable(handle, {
+    __index = index,
     __newindex = function(self, key, value)
       if shown[key] then
         wrong(("%s of a %s is read-only: it is updated from the server"):format(key, state.what))

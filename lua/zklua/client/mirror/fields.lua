@@ -27,16 +27,19 @@ function M.begin(value)
   value.data_passes = 0 -- how many of its passes in a row have read the data
 end
 
---- The program gets the newest data from a method. That begins a round too.
+--- Returns the newest data and stat for a method. That begins a round too, and no wait is woken for this revision.
 ---@param value table
 ---@param site integer|nil  this and the following: as for versions.hold
 ---@param line integer|nil
 ---@param callers integer|nil
 ---@param outer integer|nil
-function M.show_newest(value, site, line, callers, outer)
+---@return string|nil data, zklua.Stat|nil stat
+function M.hand_out(value, site, line, callers, outer)
   local number = value.read_count + 1
   value.read_count, value.data_read, value.round_from, value.view = number, number, number, false
+  value.is_unseen = false
   versions.hold(value.versions, value.newest, site, line, callers, outer)
+  return value.data, value.stat
 end
 
 --- Returns a field. The handle's `__index` calls it, and not as a tail call.
