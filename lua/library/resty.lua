@@ -397,9 +397,8 @@ function Discovery:report() end
 --- If nginx refuses or drops a timer, zklua tries to start it again every 0.25 s. Until it runs, calls that need a new
 --- connection can time out. The locks of ended requests are still released.
 ---
---- A lock with more waiters than it can serve keeps its throughput only if all of them are in one worker. With several
---- workers, put an `ngx.semaphore` in front of the lock: see "Many requests for one lock" in
---- docs/developing/openresty.md.
+--- A lock with more waiters than it can serve keeps its throughput, with any number of workers: see "Many requests for
+--- one lock" in docs/developing/openresty.md.
 ---
 --- ### Memory limits of a worker
 ---

@@ -284,8 +284,8 @@ local zk = {}
 --- ### Fencing token
 ---
 --- The number `held.token`, which is greater for each new holder of a lock. A resource outside ZooKeeper remembers the
---- greatest token that it has seen, and rejects smaller ones. Readers and permit holders have different tokens at the
---- same time.
+--- greatest token that it has seen, and rejects smaller ones. Readers and permit holders can have different tokens
+--- at the same time.
 ---
 --- ### Grace period
 ---
@@ -3586,7 +3586,8 @@ function Held:with(options, fn) end
 ---
 --- * The servers see at most one holder at a time. A paused holder may not notice in time that it has lost the lock;
 ---   see "Mutual exclusion needs fencing" under `zklua.Held`.
---- * Waiters acquire the lock in order of arrival, and each hand-over wakes only one waiter.
+--- * Waiters acquire the lock in order of arrival, and each hand-over wakes only one waiter. Beyond 32 waiting calls of
+---   one client, that order holds only within the client: see "Heavy contention".
 --- * If the holder's session ends, the next waiter acquires the lock.
 ---
 --- #### Reusing a lock object
@@ -3691,12 +3692,23 @@ function Held:with(options, fn) end
 ---
 --- #### Heavy contention
 ---
---- If more than 32 tasks of one client wait for a lock, a call can last about 0.1 s longer than `wait`, so that an
---- overloaded lock keeps changing hands. The order of arrival still holds. This also applies to read-write locks and
---- semaphores, but not to a dialect with a `prefix`.
+--- A client has at most 32 contenders in one *wait queue*, so that an overloaded lock keeps changing hands. Holders do
+--- not count. This also applies to read-write locks, semaphores, multilocks and `once`, but not to a dialect with a
+--- `prefix`.
 ---
---- If the waiters of several clients overload a lock, few acquire it in time. Then let only one task of each client
---- wait at a time.
+--- * Further calls wait in the client's memory, in order of arrival. Calls of other clients can overtake them, and
+---   `contenders` does not list them.
+--- * As the first 32 calls finish, the client takes new positions for those in memory. A position that reaches the
+---   front goes to the oldest call, so a call that times out or is cancelled leaves its position to the next. Until
+---   then, a position shows the `id` of the call for which it was taken.
+--- * A position fits only calls with the same view, options and `count`, and only readers or only writers; the `id` may
+---   differ. Once calls give up, one can overtake an earlier call of another kind, but only if that one's `wait` ends
+---   no later.
+--- * Readers that follow each other in memory are admitted together, and can have the same `token`.
+--- * Tries have a separate limit of 32. Further tries wait for their answers.
+---
+--- Under overload, a call of a client with few waiters can find 32 positions of each other client before it. It succeeds
+--- only if its `wait` is long enough for all those turns.
 ---
 --- #### Sequence number overflow
 ---
@@ -3848,7 +3860,8 @@ function Lock:revoke(options) end
 --- #### Tokens of contenders
 ---
 --- A waiter's `token` becomes its `held.token`, unless the waiter has to rejoin the *wait queue*. A semaphore's waiter
---- always gets a new token with its permit. After a downgrade, the contender shows a greater token than `held.token`.
+--- always gets a new token with its permit. After a downgrade, and for readers that were admitted together, the
+--- contender shows a greater token than `held.token`.
 ---@class zklua.Contender
 --- the ID that the contender gave itself. In Curator's dialect, `lock:revoke` erases the holder's ID, which is then "".
 ---@field id string
@@ -4172,6 +4185,9 @@ function Multilock:try(options) end
 --- Each candidate has a node below `path` that holds its ID, by default with a name like
 --- `_c_UUID-election-lock-0000000007`. If all priorities are equal, the candidates lead in order of arrival, and a
 --- change of leader wakes only the next one.
+---
+--- Every candidate has a node, however many a client has. The exception is a `latch` with a `wait`, and with no `id`,
+--- `data` or `priority`: beyond 32 candidates it waits in memory, as "Heavy contention" under `c:lock` describes.
 ---
 --- #### Priorities
 ---

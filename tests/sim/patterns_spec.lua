@@ -5,7 +5,7 @@ local SEEDS = 6 -- the search job takes a hundred new ones
 local STARTS_AT_ONE = seeds(SEEDS) == 1 -- that job takes the seeds of FOUND, and later ones repeat a seed
 
 -- A trial takes this many for each seed of the others.
-local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 5 }
+local SHARES = { trusting = 15, queue_fleet = 1 / 3, overflow = 1 / 5 }
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },
@@ -17,7 +17,8 @@ local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",
   "once", "settings", "discovery", "share", "journal", "partition", "tasks", "ensemble", "quorum",
-  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress", "trusting", "queue_fleet", "crowd" }
+  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress", "trusting", "queue_fleet",
+  "overflow" }
 
 for _, pattern in ipairs(PATTERNS) do
   local trial = require("sim." .. pattern .. "_trial")

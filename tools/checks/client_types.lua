@@ -222,6 +222,7 @@ function Runtime.warn_now(runtime, message) end
 
 --- session/connection.lua
 ---@class zklua.Connection
+---@field wait_queues table<string, zklua.LocalQueue>  see contender/overflow.lua
 ---@field step_downs table<table, integer>|nil  the scopes of campaigns: see recipes/election/step_down.lua
 ---@field runtime zklua.Runtime
 ---@field session zklua.Session  replaced after an expiry
@@ -336,8 +337,6 @@ function Connection:close_soon(timeout) end
 ---@field was_relied_on boolean|nil  it has ended, and the program has lost a hold or a node with it
 ---@field renewal zklua.Renewal|nil
 ---@field young table<number, zklua.YoungHolds>|nil  see contender/held/node_watch.lua
----@field contenders table<string, integer>  see contender/line/crowd.lua
----@field crowds table<string, zklua.Crowd>
 ---@field has_hold fun(self: zklua.Session): boolean
 ---@field is_responsive fun(self: zklua.Session): boolean
 ---@field check_process fun(self: zklua.Session)

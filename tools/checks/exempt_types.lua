@@ -87,8 +87,8 @@
 ---@field client zklua.Client
 ---@field path string
 ---@field kind string
----@field key string|nil
----@field may_lead function|nil  of an election
+---@field full string
+---@field id string
 ---@field words table
 ---@field _doubt { path: string, token: number, ends: number }|nil  see recipes/election/confirmation.lua
 ---@field first fun(self: zklua.Line, deadline: number): zklua.Contender|false|nil, string|nil, string|nil

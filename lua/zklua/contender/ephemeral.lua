@@ -11,7 +11,6 @@
 --- reconnection, and it ends with the session, because the node does too. Nothing is ever done
 --- on a later session.
 local by_caller = require "zklua.base.by_caller"
-local crowds = require "zklua.contender.line.crowd"
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
@@ -88,9 +87,6 @@ end
 ---@field data string|nil     of a pair: see office_nodes.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
 ---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
----@field line_key string|nil  of the wait queue in which it counts as a contender: see line/crowd.lua
----@field crowd zklua.Crowd|nil
----@field waiter zklua.Waiter|nil
 ---@field acl_reply zklua.AclReply|nil  of a claim's item: see recipes/queue/claim.lua
 ---@field untie function|nil  see ephemeral.tie
 ---@field visitor table|nil  of the request that it is tied to
@@ -119,9 +115,6 @@ end
 
 --- It was handed on, or has gone.
 function ephemeral.untie(node)
-  if node.line_key then
-    crowds.leave(node)
-  end
   if node.untie then
     node.untie()
     node.untie = nil
@@ -158,13 +151,13 @@ function ephemeral.settled(node, path, stat)
 end
 
 -- Needs no proof: what is lost is found by its id, or is known to be gone.
-local function create(client, node, want, deadline, siblings)
+local function create(client, node, want, deadline)
   return nodes.create_ephemeral(client, paths.child(node.parent, node.id .. want.suffix), want.data, want.sequential,
-    deadline, siblings)
+    deadline, want.siblings)
 end
 
 -- The node, or nil, message, code. Sets `unsure` as soon as a node may exist that we do not know.
-local function try(client, node, want, deadline, siblings)
+local function try(client, node, want, deadline)
   while true do
     if node.unsure then
       local found, message, code = ephemeral.find(client, node, deadline)
@@ -179,7 +172,7 @@ local function try(client, node, want, deadline, siblings)
     if not node.session.alive and not client:is_closed() then
       return retry.ended(node.session, "while joining " .. node.parent)
     end
-    local path, stat, code = create(client, node, want, deadline, siblings)
+    local path, stat, code = create(client, node, want, deadline)
     if path then
       -- paths.name would cost a pattern match.
       return settle(node, path:sub(node.parent == "/" and 2 or #node.parent + 2), path, stat), code
@@ -199,17 +192,16 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, line_key: string|nil, siblings: string|nil }
----  siblings: as create in client/nodes.lua, a second result for Client:siblings; a large crowd may not get it
+---  proof: string|nil, siblings: string|nil }
+---  siblings: as create in client/nodes.lua, a second result for Client:siblings
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client.connection.session, unsure = false,
     proof = want.proof, name = nil, path = nil, czxid = nil } -- with places for these
-  local siblings = (not want.line_key or crowds.enter(node, want.line_key)) and want.siblings
   parents.used(client)
   ephemeral.tie(client, node)
   while true do
-    local made, message, code = try(client, node, want, deadline, siblings)
+    local made, message, code = try(client, node, want, deadline)
     if made then
       return made, message
     end
@@ -300,9 +292,6 @@ end
 --- Takes the node away in the background, for as long as its session lives.
 ---@param node zklua.Ephemeral
 function ephemeral.sweep(client, node)
-  if node.waiter then
-    node.waiter:doubt()
-  end
   ephemeral.untie(node)
   client.runtime:updater(sweep, client, node)
 end

@@ -3,8 +3,8 @@
 --- A contender is an ephemeral sequential node; the server's numbers give the order of arrival.
 --- Whoever has none before it that excludes it is at the front. Each waits on the one node that
 --- stands right before it, so one departure wakes one contender, however long the line. Requests:
---- to join two at the front and three behind it, one when the turn comes, one to leave. Many contenders of one session
---- need fewer: see line/crowd.lua.
+--- to join two at the front and three behind it, one when the turn comes, one to leave. overflow.lua limits the
+--- contenders of one client.
 ---
 --- Guarantees: one node at most for each `join`, whatever replies are lost (see ephemeral.lua); on every
 --- way out but success the node is taken away; no wake-up is missed, because the watch is set by a
@@ -18,7 +18,6 @@
 --- knows, would be overlooked, and would overlook us: FOREIGN (see line/siblings.lua). Joining fails with LIMIT when
 --- the sequence counter is exhausted (see parents/sequence_overflow.lua).
 local by_caller = require "zklua.base.by_caller"
-local crowds = require "zklua.contender.line.crowd"
 local check = require "zklua.base.check"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
@@ -46,10 +45,21 @@ Place.__index = Place
 -- The line seen from outside.
 Line.contenders, Line.first, Line.revoke = roster.contenders, roster.first, roster.revoke
 
----@param name string  of the node that is first
+---@param name string|nil  of the node that is first; nil: look it up
+---@return string message, string|false name  false: that node has left
 function Line:busy(name)
-  local path = paths.child(self.path, name)
-  return roster.busy(self.client, self.what .. " " .. self.path, path, path)
+  name = name or roster.first_name(self)
+  local path = paths.child(self.path, name or "none")
+  local message, has_left = roster.busy(self.client, self.what .. " " .. self.path, path, name and path or "others",
+    "others")
+  return message, not has_left and name or false
+end
+
+--- Returns a text that is equal for the lines that can use each other's nodes: see overflow.lua.
+---@return string
+function Line:group()
+  return ("%s %s %s %s %s %s %s"):format(self.path, self.kind, self.what, self._dialect,
+    table.concat(self._sees or {}, ","), self.client.keeps_parents or false, self.wait_turn ~= nil)
 end
 
 ---@class zklua.LineOptions
@@ -80,9 +90,11 @@ function Line.new(client, path, options)
     client = client,
     words = words,
     kind = kind,
-    -- Equal for the lines whose contenders form one crowd. Names with a custom prefix are not unique enough for that.
+    -- For overflow.lua. With a custom prefix, a node's data identifies it, so it cannot pass to another call.
     key = not words.prefix and full .. FAMILIES[kind] or nil,
     _excludes = excludes,
+    _dialect = dialect,
+    _sees = options.sees,
     id = options.id or client.id,
   }, Line)
 end
@@ -111,7 +123,8 @@ end
 ---@param is_try boolean|nil  the caller will not wait
 ---@return table|nil place, string|nil message, string|nil code
 ---@param mark string|nil  added to the node's name
-function Line:join(deadline, is_try, mark)
+---@param is_unlisted boolean|nil  the caller will use `Place:follow`, and so needs no listing
+function Line:join(deadline, is_try, mark, is_unlisted)
   local is_candidate = self.what == "election" and self.kind == "lock"
   local id, suffix = dialects.new_name(self.words, self.kind, self.priority, is_candidate)
   id = self.promise and self:promise(id) or id -- of candidates.lua
@@ -119,7 +132,7 @@ function Line:join(deadline, is_try, mark)
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, line_key = self.key, siblings = self.path }
+    proof = proof, siblings = not is_unlisted and self.path or nil }
   local node, list, code = ephemeral.make(self.client, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))
@@ -138,8 +151,22 @@ function Line:join(deadline, is_try, mark)
     return exhausted.failure(self.path)
   end
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
-    _list = list, _crowded = proof and node.unsure, was_blocked = false,
-    waiter = node.crowd and crowds.join(self, node, sequence) }, Place)
+    _list = list, _crowded = proof and node.unsure, was_blocked = false }, Place)
+end
+
+--- Waits for `other` first, without a listing, if that is an earlier place of the same session.
+---@param other table|nil
+function Place:follow(other)
+  local node = self.node
+  if other and other.node.session == node.session and other.node.czxid < node.czxid and not node.unsure then
+    self._near, self._first = other.node.name, other._first or other.node.name
+  end
+end
+
+--- Whether the last listing has shown a rival before this place.
+---@return boolean
+function Place:has_rival()
+  return self._first ~= nil
 end
 
 -- Returns the contenders that matter to this place, and the listing that they are from. The first call uses the
@@ -160,11 +187,7 @@ local function neighbours(self, deadline)
     return entries, listing
   end
   local stat, message, code
-  if self.waiter then
-    listing, stat, code = self.waiter:listing(deadline)
-  else
-    listing, stat, code = self._client:listing(line.path, { deadline = deadline })
-  end
+  listing, stat, code = self._client:listing(line.path, { deadline = deadline })
   if not listing then
     return nil, stat, code
   end
@@ -174,12 +197,6 @@ local function neighbours(self, deadline)
   entries, message, code =
     siblings.contenders(line, siblings.around(line, listing, node, self.sequence), self._view, deadline)
   return entries, entries and listing or message, code
-end
-
-function Place:_release(listing)
-  if not (self.waiter and self.waiter.shares_listing) then
-    listing:release()
-  end
 end
 
 local function deleted(node)
@@ -205,7 +222,11 @@ end
 -- The name of the nearest before us that excludes us, and of the first of those. At the front: false and the
 -- listing. nil: not known.
 function Place:_look(deadline)
-  local node = self.node
+  local node, followed = self.node, self._near
+  if followed then
+    self._near = nil
+    return followed, self._first
+  end
   local entries, listing, code = neighbours(self, deadline)
   if entries == ALONE then
     return false, listing
@@ -230,14 +251,10 @@ function Place:_look(deadline)
     return deleted(node)
   end
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
-  if self.waiter then
-    self.waiter:saw_first(self._first or node.name)
-    node.crowd.length = listing:count()
-  end
   if not near then
     return false, listing
   end
-  self:_release(listing)
+  listing:release()
   return near.name, self._first
 end
 
@@ -256,32 +273,10 @@ function Place:_thin_out(deadline)
   return found and true, message, code
 end
 
---- Returns `deadline`, or a little later for the waiter of a crowd.
----@param deadline number
----@return number
-function Place:extend(deadline)
-  return self.waiter and self.waiter:extend(deadline) or deadline
-end
-
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
 -- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
 function Place:_step(deadline, stay, answered)
-  local client, waiter = self._client, self.waiter
-  local blocker = waiter and waiter:blocker()
-  -- A reader's try needs the real first writer: see line/reader_tries.lua.
-  if blocker and not self._list and (stay or self._line.kind ~= "read") and not waiter:may_list() then
-    self.was_blocked, self._first = true, self.node.crowd.first or blocker.node.name
-    local looks, message, code = waiter:wait_for(blocker, stay and deadline or 0)
-    if not looks then
-      return looks, message, code
-    end
-  end
-  local limit = not self.was_blocked and answered or deadline
-  limit = waiter and waiter:extend(limit) or limit
-  if waiter and not (blocker or self._list) and waiter:is_next(limit) then
-    waiter:saw_first(self.node.name)
-    return true
-  end
+  local client, limit = self._client, not self.was_blocked and answered or deadline
   local near, first, code = self:_look(limit)
   if self._crowded and near then
     local ok, message, what = self:_thin_out(deadline)
@@ -292,14 +287,12 @@ function Place:_step(deadline, stay, answered)
     if front and line.may_lead then -- of candidates.lua
       front, message, what, self.made_way = line:may_lead(self.node, listing, limit)
     end
-    self:_release(listing)
+    listing:release()
     return front, message, what
   elseif near == nil then
     return nil, first, code
   elseif not stay then
     return tries.outlast(self, first, deadline)
-  elseif waiter then
-    deadline = waiter:extend(deadline, true)
   end
   local path = paths.child(self.node.parent, near)
   -- A get and not `exists`: if the node is gone already, no watch stays behind.
@@ -324,11 +317,9 @@ function Place:_step(deadline, stay, answered)
   if not woken then
     client:unwatch(path, "data", event)
   end
-  if woken == false and waiter and waiter:extend(deadline, true) > deadline then
-    return nil
-  elseif woken == false then
+  if woken == false then
     return false, first
-  elseif woken and self._line.kind == "read" and not waiter then
+  elseif woken and self._line.kind == "read" then
     woken, why, reason = client.runtime:sleep(retry.jitter(JITTER))
   end
   return nil, why, reason

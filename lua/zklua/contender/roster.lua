@@ -122,6 +122,13 @@ function roster.first(line, deadline, watch)
   end
 end
 
+--- The name of the first contender, if it can be read quickly.
+---@return string|nil
+function roster.first_name(line)
+  local entries = line.client:present_session().connected and entries_of(line, line.client.runtime:now() + PATIENCE, 1)
+  return entries and entries[1] and entries[1].name or nil
+end
+
 local function reads(entry)
   return dialects.shape(entry.name):find("/read$") ~= nil
 end
@@ -149,6 +156,7 @@ end
 ---@param path string  of the node of whoever has it
 ---@param unread string  what to say in place of his name
 ---@param deleted string|nil  replaces `unread` if the node no longer exists
+---@return string message, boolean is_deleted
 function roster.busy(client, what, path, unread, deleted)
   local data, stat, code
   if client:present_session().connected then
@@ -156,7 +164,7 @@ function roster.busy(client, what, path, unread, deleted)
   end
   local name = data and unsigned(data) or code == "NONODE" and deleted or unread
   return ("BUSY: %s is held by %s%s"):format(what, name == "" and "an unknown client" or readable.words(name),
-    data and " since " .. readable.time(stat.ctime) or "")
+    data and " since " .. readable.time(stat.ctime) or ""), code == "NONODE"
 end
 
 return roster

@@ -2,6 +2,7 @@
 --- new session follows the one that has ended in between, it goes on there with a new place.
 --- It also takes a new place when its node was deleted while it waited.
 local Held = require "zklua.contender.held"
+local overflow = require "zklua.contender.overflow"
 local retry = require "zklua.contender.retry"
 local times = require "zklua.contender.times"
 
@@ -13,10 +14,14 @@ local REJOIN, REJOIN_MAX = 0.5, 4
 local seat = { REJOIN = REJOIN }
 
 -- Returns a place at the front; false, message, BUSY; or nil, message, code, and whether the place made way.
-local function stand_once(client, seats, deadline, answered, stay, joined)
-  local place, message, code = seats:join(answered, not stay or joined >= deadline)
+local function stand_once(client, seats, deadline, answered, stay, joined, contender)
+  local ahead = contender.ahead
+  local place, message, code = seats:join(answered, not stay or joined >= deadline, nil, ahead ~= nil)
+  contender.place, contender.ahead = place, nil
   if not place then
     return nil, message, code
+  elseif ahead then
+    place:follow(ahead.place)
   end
   local front
   if stay and client.runtime:now() < deadline then
@@ -25,7 +30,7 @@ local function stand_once(client, seats, deadline, answered, stay, joined)
     front, message, code = place:wait(answered, false)
   end
   if front == false then
-    return false, place.waiter and place.waiter:busy(seats, message) or seats:busy(message), "BUSY"
+    return false, seats:busy(message), "BUSY"
   elseif code and retry.timed_out(client, code) and stay and place.was_blocked and client.runtime:now() >= deadline then
     code = "UNCONFIRMED" -- the time ran out between two waits
   end
@@ -33,11 +38,11 @@ local function stand_once(client, seats, deadline, answered, stay, joined)
 end
 
 -- As `stand_once`, with a new place for each that is lost. UNCONFIRMED: no time is left for another.
-local function stand(client, seats, deadline, answered, stay)
+local function stand(client, seats, deadline, answered, stay, contender)
   local runtime, pause = client.runtime, REJOIN
   while true do
     local joined = runtime:now()
-    local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay, joined)
+    local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay, joined, contender)
     if code ~= "LOST" then
       return place, message, code
     end
@@ -54,10 +59,17 @@ local function stand(client, seats, deadline, answered, stay)
   end
 end
 
+local function stand_on_each(client, ...)
+  return retry.on_each(client, stand, client, ...)
+end
+
 local function take(client, seats, deadline, stay, answered)
-  local runtime = client.runtime
-  local place, message, code =
-    retry.on_each(client, stand, client, seats, deadline, answered, stay)
+  local runtime, place, message, code = client.runtime, nil, nil, nil
+  if seats.key then
+    place, message, code = overflow.stand(stand_on_each, client, seats, deadline, answered, stay)
+  else
+    place, message, code = stand_on_each(client, seats, deadline, answered, stay, {})
+  end
   if place == false then
     return false, message, code
   elseif code == "TIMEOUT" and runtime:now() >= answered and not runtime:current():interrupted() then
@@ -69,7 +81,7 @@ local function take(client, seats, deadline, stay, answered)
   elseif not place then
     return nil, message, code
   end
-  return place.hand_out and place:hand_out() or Held.new(client, place.node, seats, seats.held_options)
+  return place.hand_out and place:hand_out(seats) or Held.new(client, place.node, seats, seats.held_options)
 end
 
 --- The result is BUSY only if the server has shown a rival, which a place notes in `was_blocked`, or that the place

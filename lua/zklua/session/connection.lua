@@ -81,6 +81,7 @@ function M.new(runtime, options)
     },
     ephemerals = {}, -- path -> whether the program has created it, rather than a recipe for its own use
     ephemeral_count = 0,
+    wait_queues = {}, -- see contender/overflow.lua
     persistent = {}, persistent_bytes = 0, -- see note_persistent
     promised = handlers.new(), -- tasks whose writes a caller takes for done; see contender/held/final_writes.lua
     recreated = {}, -- the paths of members' nodes, which the next session gets too

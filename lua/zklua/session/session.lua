@@ -64,7 +64,6 @@ function M.new(connection, core_options)
     connected = false,
     pending = {}, -- xid -> what takes the reply
     end_handlers = handlers.new(),
-    contenders = {}, crowds = {}, -- by wait queue: see contender/line/crowd.lua
   }, Session)
   self.servers = server_lists.new(connection, core_options.endpoints, function()
     if not self:forked() then

@@ -46,7 +46,7 @@ function M.limit(client, lock, path, every)
   local runtime = client.runtime
   function lock._line.wait_turn(place, event, deadline)
     place.review_at = place.review_at or runtime:now() + REVIEW
-    while place.review_at < deadline and not (place.waiter and place.waiter:blocker()) do
+    while place.review_at < deadline do
       local woken, message, code = event:wait_until(place.review_at)
       if woken ~= false then
         return woken, message, code

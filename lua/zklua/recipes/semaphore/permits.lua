@@ -75,6 +75,7 @@ function M.new(client, path, options)
     path = path,
     what = "semaphore",
     id = line.id,
+    key = line.key,
     client = client,
     layout = layout,
     _line = line,
@@ -199,7 +200,20 @@ function Permits:join(deadline)
   if not place then
     return nil, message, code
   end
-  return setmetatable({ _place = place, _permits = self, _client = self.client, waiter = place.waiter }, Place)
+  return setmetatable({ _place = place, _permits = self, _client = self.client }, Place)
+end
+
+--- As for a line.
+---@return string
+function Permits:group()
+  return ("%s %d %s"):format(self._line:group(), self.count, self._number or "stored")
+end
+
+--- Whether a call that has waited for `seconds` behind this place is to give up, by the rules of turn.lua.
+---@param seconds number
+---@return boolean
+function Place:has_rival(seconds)
+  return self._lacks_permits or seconds >= turn.STALL and self._place.was_blocked
 end
 
 -- Has the permits in place of the place in line. nil: again, or a failure with message and code.
@@ -235,13 +249,13 @@ function Place:_have(deadline, number, stored)
       return nil, ("LOST: could not confirm the number of permits in %s"):format(permits.path), "LOST"
     end
   end
-  self._nodes = {}
+  self.nodes = {}
   for i = 1, permits.count do
     local made = results[1 + i]
     if made.path == path then -- no number: the answer was lost, and one of them has gone since
       return nil, ("LOST: one of this client's permit nodes under %s was deleted"):format(parent), "LOST"
     end
-    self._nodes[i] = ephemeral.settled(ephemeral.expect(client, parent, id), made.path, made.stat)
+    self.nodes[i] = ephemeral.settled(ephemeral.expect(client, parent, id), made.path, made.stat)
   end
   ephemeral.untie(self._expected)
   ephemeral.untie(place)
@@ -276,8 +290,9 @@ function Place:_step(event, deadline, answered)
   elseif not event then
     return false
   end
-  self.was_blocked = true
+  self.was_blocked, self._lacks_permits = true, true
   local woken, why, what = event:wait_until(deadline)
+  self._lacks_permits = false
   if woken == false then
     return false
   end
@@ -291,7 +306,6 @@ function Place:wait(deadline, stay, answered)
   local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
   self.was_blocked, permits.is_first = self._place.was_blocked, ours
   if ours then
-    answered = self._place:extend(answered)
     local event = stay and client.runtime:event() or nil
     ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,
       self._step, self, event, deadline, answered)
@@ -310,9 +324,9 @@ function Place:wait(deadline, stay, answered)
 end
 
 --- What the program gets: of several permits each is watched, and all go with the first that is lost.
-function Place:hand_out()
-  local permits, held = self._permits, {}
-  for i, node in ipairs(self._nodes) do
+function Place:hand_out(permits)
+  local held = {}
+  for i, node in ipairs(self.nodes) do
     held[i] = Held.new(self._client, node, permits)
   end
   return held[2] and together.new(self._client, held, permits) or held[1]

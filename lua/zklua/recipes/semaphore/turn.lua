@@ -13,9 +13,8 @@ local retry = require "zklua.contender.retry"
 
 local STALL = 1 -- seconds; the time that this client's own requests take is not counted, so it grows with latency
 local RECHECK = 0.1 -- seconds between two checks; only the contender directly ahead is watched
-local CHECKS_MAX = 3000 -- in a second, by all the waiters of a crowd
 
-local turn = {}
+local turn = { STALL = STALL }
 
 ---@class zklua.SemaphoreTurn
 ---@field permits zklua.Permits
@@ -36,15 +35,10 @@ end
 ---@param deadline number
 ---@return boolean|nil, string|nil message, string|nil code
 local function is_promising(state, deadline)
-  local permits, crowd = state.permits, state.place.node.crowd or {}
-  local supply, message, code = crowd.supply, nil, nil ---@type { free: integer }|nil, string|nil, string|nil
-  -- The waiters of a crowd share a recent result, but only as a reason to stay.
-  if not (supply and permits.client.runtime:now() < crowd.supply_at + RECHECK and supply.free >= permits.count) then
-    supply, message, code = permits:supply(deadline)
-    if not supply then
-      return nil, message, code
-    end
-    crowd.supply, crowd.supply_at = supply, permits.client.runtime:now()
+  local permits = state.permits
+  local supply, message, code = permits:supply(deadline)
+  if not supply then
+    return nil, message, code
   end
   state.has_room = supply.free >= permits.count
   if not state.has_room or state.stalled >= STALL then
@@ -78,11 +72,9 @@ local function step(state, deadline)
   if not promising or runtime:now() >= deadline then
     return promising and false, message, code
   end
-  local waiter = state.place.waiter
-  local pause = waiter and math.min(math.max(RECHECK, waiter:count() / CHECKS_MAX), STALL) or RECHECK
-  front, message, code = state.place:_step(math.min(runtime:now() + pause, deadline), true)
+  front, message, code = state.place:_step(math.min(runtime:now() + RECHECK, deadline), true)
   if front == false or retry.timed_out(state.permits.client, code) then
-    state.stalled = state.stalled + pause
+    state.stalled = state.stalled + RECHECK
     return nil
   end
   return front, message, code

@@ -1,5 +1,5 @@
--- Read-write locks and semaphores under faults, with enough tasks on each session that they wait for each other: see
--- lua/zklua/contender/line/crowd.lua.
+-- Read-write locks and semaphores under faults, with enough tasks on each session that they wait in memory: see
+-- lua/zklua/contender/overflow.lua.
 local TRIALS = { (require("sim.rwlock_trial")), (require("sim.semaphore_trial")) }
 
 return function(seed, lines)
