@@ -38,7 +38,7 @@ local CONTENDERS_MAX = 32
 ---@field [integer] zklua.LocalContender
 ---@field connection zklua.Connection
 ---@field key string
----@field calls zklua.Handlers  this and the following fields are set when the first call has to wait in memory
+---@field calls table  of base/handlers.lua; this and the following fields are set once a call waits in memory
 ---@field groups table<string, zklua.CallGroup>
 ---@field arrivals integer
 ---@field refusals integer|nil  calls that have got BUSY in memory
@@ -126,8 +126,11 @@ local function take_readers(queue, group, is_overloaded)
 end
 
 -- Gives `place` to `call`, or deletes its nodes if there is no call, or it has given up.
+---@param client zklua.Client
 ---@param call zklua.QueuedCall|nil
----@param place table|nil
+---@param place table|false|nil
+---@param message string|nil
+---@param code string|nil
 local function deliver(client, call, place, message, code)
   if call and not call.answer.reason then
     unlist(call)
@@ -144,7 +147,7 @@ end
 ---@param group zklua.CallGroup
 local function contend(queue, contender, group)
   local seats, arrivals, refusals = contender.seats, queue.arrivals, queue.refusals
-  local client = seats.client
+  local client = seats.client ---@type zklua.Client
   local place, message, code = queue.stand(client, seats, client:never(), client:never(), queue.stay, contender)
   contender.task = nil
   if contender.group and place and seats.kind == "read" then
@@ -246,7 +249,7 @@ local function busy_message(queue, call, waited)
       runtime:daemon(describe, queue, call.seats)
     end
   end
-  local flag = queue.busy
+  local flag = queue.busy --[[@as zklua.Flag]]
   runtime:shield(flag.wait, flag)
   return flag.reason
 end
@@ -254,8 +257,9 @@ end
 -- Makes the nodes of a background contender the caller's own.
 ---@param seats table
 ---@param place table
+---@return table place
 local function adopt(seats, place)
-  local client = seats.client
+  local client = seats.client ---@type zklua.Client
   for _, node in ipairs(place.nodes or { place.node }) do
     ephemeral.tie(client, node)
     if place.id ~= seats.id then -- only observers read it, so the caller need not wait, and it may fail
@@ -267,10 +271,14 @@ end
 
 ---@param queue zklua.LocalQueue
 ---@param seats table
+---@param deadline number
+---@param answered number
+---@param stay boolean
+---@return table|false|nil place, string|nil message, string|nil code
 local function wait_in_memory(queue, seats, deadline, answered, stay)
-  local client, runtime, name = seats.client, queue.connection.runtime, seats:group()
+  local runtime, name = queue.connection.runtime, seats:group()
   runtime:waiter("acquire") -- these raise before anything is changed
-  client.connection.session:check_process()
+  queue.connection.session:check_process()
   local start, group = runtime:now(), queue.groups[name] or { calls = 0, contenders = 0 }
   queue.groups[name], queue.arrivals, group.calls = group, queue.arrivals + 1, group.calls + 1
   local call = { seats = seats, group = group, number = queue.arrivals, answer = flags.new(runtime),
@@ -296,9 +304,9 @@ local function wait_in_memory(queue, seats, deadline, answered, stay)
     queue.refusals = (queue.refusals or 0) + 1
     return false, message, "BUSY"
   elseif runtime:now() >= answered then
-    return client.connection:failed("TIMEOUT", nil, "acquire", seats.path)
+    return queue.connection:failed("TIMEOUT", nil, "acquire", seats.path)
   end
-  return M.stand(queue.stand, client, seats, deadline, answered, stay) -- after `deadline`, as a try
+  return M.stand(queue.stand, seats.client, seats, deadline, answered, stay) -- after `deadline`, as a try
 end
 
 --- Returns the results of stand(client, seats, deadline, answered, stay, contender), which may run in another task.

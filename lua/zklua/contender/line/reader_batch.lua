@@ -21,7 +21,7 @@ end
 ---@param calls zklua.QueuedCall[]
 ---@return { node: zklua.Ephemeral, id: string }[]
 function M.admit(first, calls)
-  local line, places, ids = calls[1].seats, {}, {}
+  local line, places, ids = calls[1].seats --[[@as zklua.Line]], {}, {}
   local client, number = line.client, first.name:sub(#select(3, dialects.shape(first.name)) + 1)
   local transaction = client:transaction():check(first.path)
   for i, call in ipairs(calls) do
@@ -30,7 +30,10 @@ function M.admit(first, calls)
     transaction:create(paths.child(first.parent, id .. suffix .. number), call.seats.id, { ephemeral = true })
   end
   local results = first.session.alive and transaction:commit({ deadline = client:never(), repeatable = true })
-  for i, call in ipairs(results and calls or {}) do
+  if not results then
+    return places
+  end
+  for i, call in ipairs(calls) do
     local node = ephemeral.settled(ephemeral.expect(client, first.parent, ids[i]), results[1 + i].path,
       results[1 + i].stat)
     node.token = first.czxid
