@@ -15,7 +15,6 @@
 --- that have changed are looked at again: see shares/assignment.lua.
 local assignments = require "zklua.contender.shares.assignment"
 local caches = require "zklua.client.cache"
-local core = require "zklua.core"
 local delete_dead_runs = require "zklua.contender.shares.dead_runs"
 local dialects = require "zklua.contender.dialect"
 local gone = require "zklua.contender.gone"
@@ -24,6 +23,7 @@ local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local settlings = require "zklua.contender.shares.settling"
 local sorted_keys = require "zklua.base.sorted_keys"
+local sources = require "zklua.contender.shares.sources"
 local trackers = require "zklua.client.cache.changed_paths"
 local wrong = require "zklua.base.wrong"
 
@@ -111,43 +111,6 @@ local function follow(self, group, path, names_only)
     end
   end)
   return cache
-end
-
--- A source of items is a function that brings the set `wanted` up to date, and adds the names that it has changed to
--- the set `dirty`, as "replaced" if another node has taken the name. A value of `wanted` is the item's sequence
--- number, or -1.
-
--- The children of a folder.
-local function children_source(cache)
-  local tracker, czxids = trackers.new(cache), {}
-  return function(wanted, dirty)
-    for _, name in ipairs(trackers.children(cache, tracker:take(), "/", wanted)) do
-      local _, stat = cache:get("/" .. name)
-      wanted[name] = stat and (select(2, core.split_sequence(name)) or -1)
-      dirty[name] = stat and czxids[name] and czxids[name] ~= stat.czxid and "replaced" or true
-      czxids[name] = stat and stat.czxid
-    end
-  end
-end
-
--- What `items` returns, which is the same table until it changes.
-local function list_source(items)
-  local last
-  return function(wanted, dirty)
-    local list, listed = items(), {}
-    if list ~= last then
-      last = list
-      for _, name in ipairs(list) do
-        dirty[name] = dirty[name] or not wanted[name] or nil
-        listed[name], wanted[name] = true, -1
-      end
-      for name in pairs(wanted) do
-        if not listed[name] then
-          wanted[name], dirty[name] = nil, true
-        end
-      end
-    end
-  end
 end
 
 -- The members in the order of their names. What goes with no session is
@@ -358,13 +321,13 @@ local function follow_all(self, group)
   if self._locks and type(options.items) == "string" then
     local cache
     cache, message, code = follow(self, group, options.items, true)
-    self._source = cache and children_source(cache)
+    self._source = cache and sources.children(cache)
     if cache and options.monitor and not cache:get("/") then
       self._client.connection:log("warning", ("partition %s has no items, since %s does not exist; check that path")
         :format(options.monitor.path, options.items))
     end
   else
-    self._source = list_source(options.items)
+    self._source = sources.list(options.items)
   end
   self._lock_tracker = self._locks and trackers.new(self._locks)
   self._wanted, self._dirty, self._settling = {}, {}, settlings.new(self._client, options)
