@@ -10,7 +10,7 @@
 --- to their owner last: what has gone on for long goes on. After members have joined or left, each member
 --- first waits for up to `settle` seconds: see shares/settling.lua.
 ---
---- Costs: five requests for an item that changes hands, seven for the first time, and one read by each
+--- Costs: five requests for an item that changes hands, six for the first time, and one read by each
 --- member of what has changed. Nobody asks for what should be another's, so there is no herd. Only the items
 --- that have changed are looked at again: see shares/assignment.lua.
 local assignments = require "zklua.contender.shares.assignment"
@@ -18,7 +18,7 @@ local caches = require "zklua.client.cache"
 local delete_dead_runs = require "zklua.contender.shares.dead_runs"
 local dialects = require "zklua.contender.dialect"
 local gone = require "zklua.contender.gone"
-local parents = require "zklua.contender.parents"
+local lock_parents = require "zklua.contender.shares.lock_parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local settlings = require "zklua.contender.shares.settling"
@@ -198,15 +198,10 @@ local function let_go(self, name)
 end
 
 -- One item, from the wish to have it until it is let go.
-local function have(self, name, fn)
+local function have(self, name, fn, path, has_parent)
   local client, options = self._client, self._options
-  if client.keeps_parents and not self._locks:get("/") then
-    parents.ensure(client, options.locks, client:never()) -- if this fails, so does the lock
-  end
-  -- Items come and go, so the lock of one never stays.
-  local path = paths.child(options.locks, name)
-  if not self._locks:get("/" .. name) then -- this saves the lock two requests that would fail
-    parents.ensure(parents.client_for(client, true), path)
+  if not has_parent then
+    lock_parents.ensure(client, self._locks, path)
   end
   local lock = client:lock(path, { id = options.id, container = true })
   lock._line.label = client:resolve(options.locks)
@@ -231,6 +226,12 @@ local function have(self, name, fn)
   end
   self._mine[name], self._leaving[name], self._dirty[name] = nil, nil, true
   self._wake:set()
+end
+
+local function take(self, group, name, fn)
+  local path = paths.child(self._options.locks, name)
+  local has_parent = lock_parents.send(self._client, self._locks, path, group)
+  self._mine[name], self._dirty[name] = group:spawn(have, self, name, fn, path, has_parent), true
 end
 
 -- Acts on what is there now; the seconds until there is more to do, nil: when something changes.
@@ -261,8 +262,7 @@ local function look(self, group, fn)
   end
   for _, move in ipairs(moves) do
     if move.to == options.id and not move.from then
-      self._dirty[move.name] = true
-      self._mine[move.name] = group:spawn(have, self, move.name, fn)
+      take(self, group, move.name, fn)
     end
     leaving[move.name] = move.from and self._mine[move.name]
   end

@@ -19,7 +19,7 @@
 ---
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
---- Costs: 12 requests for a task, about one for the cleanup of its result, one more for each report, and about five
+--- Costs: 11 requests for a task, about one for the cleanup of its result, one more for each report, and about five
 --- reads by each worker that could get it: see recipes/tasks/standby.lua.
 local acl_copy = require "zklua.client.acl.copy"
 local check = require "zklua.base.check"
