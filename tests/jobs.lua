@@ -50,7 +50,7 @@ local NOT_QUICK = {
   { "lua/contender/parents", "container_data unused_containers" },
   { "lua/recipes", "arrivals each election_observer every_call expiry fail_fast followers_reuse footprint" },
   { "lua/recipes", "interrupted kit line member once_history partition_lists partition_restart queue_order" },
-  { "lua/recipes", "once_schedules sayings tasks_contention tasks_deploy tasks_faults tasks_retention" },
+  { "lua/recipes", "once_schedules sayings tasks_contention tasks_deploy tasks_faults tasks_pacing tasks_retention" },
   { "lua/recipes/queue", "fleet producer remove retry reuse worker" },
   { "lua/session", "local memory request_max server_list" },
   { "lua/task", "bound_child child" },

@@ -19,6 +19,7 @@ local delete_dead_runs = require "zklua.contender.shares.dead_runs"
 local dialects = require "zklua.contender.dialect"
 local gone = require "zklua.contender.gone"
 local lock_parents = require "zklua.contender.shares.lock_parents"
+local pacing = require "zklua.contender.shares.pacing"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local settlings = require "zklua.contender.shares.settling"
@@ -27,7 +28,6 @@ local sources = require "zklua.contender.shares.sources"
 local trackers = require "zklua.client.cache.changed_paths"
 local wrong = require "zklua.base.wrong"
 
-local SPREAD = 0.02 -- seconds in which changes are gathered before a look at them
 local REGROUPING = 10 -- seconds in which further rounds of moves belong to the last change of the members
 local REFUSED = 5 -- seconds until an item is tried again that the server refuses
 local HEAD_START = 0.2 -- seconds in which the others see that a member has left, before its next run joins
@@ -50,6 +50,7 @@ local M = {}
 ---  whose it should be, nil: as it is; default: `fewest`
 ---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
 ---@field monitor zklua.PartitionMonitor|nil  is given what each look finds
+---@field is_eager boolean|nil  free items are taken at once: see shares/pacing.lua
 ---@field is_sticky boolean|nil  items leave their owner only after a member has joined or left
 ---@field may_move (fun(name: string): boolean)|nil  whether an item may be released for another member now
 ---@field on_item (fun(name: string, exists: boolean, owner: string|nil))|nil  an item may have changed
@@ -83,6 +84,7 @@ function M.new(client, options)
     _wake = client.runtime:event(),
     _mine = {}, -- item -> the task that has it, wants it, or is about to let it go
     _leaving = {}, -- item -> true: told to
+    _released = {}, -- item -> true: by any member, since the last look
     _held = {}, -- item -> what its lock has given
   }, Shares)
 end
@@ -179,6 +181,7 @@ local function catch_up(self)
       if self._mine[name] then
         owner, since = id, owner == id and since or math.huge
       end
+      self._released[name] = self._released[name] or not owner and self._assignment:is_owned(name) or nil
       self._assignment:put(name, wanted[name], owner, since, notes)
     else
       self._assignment:remove(name)
@@ -224,7 +227,7 @@ local function have(self, name, fn, path, has_parent)
     end
     retry.pause(client) -- the caches may be behind
   end
-  self._mine[name], self._leaving[name], self._dirty[name] = nil, nil, true
+  self._mine[name], self._leaving[name], self._dirty[name], self._released[name] = nil, nil, true, true
   self._wake:set()
 end
 
@@ -234,12 +237,37 @@ local function take(self, group, name, fn)
   self._mine[name], self._dirty[name] = group:spawn(have, self, name, fn, path, has_parent), true
 end
 
+-- Takes free items between two looks, by the rules in shares/pacing.lua. Returns whether it may do so again.
+local function take_early(self, group, fn)
+  local settled, revision = self._settled, self._members._state.revision
+  if self._stopped or not (settled and settled.revision == revision and settled.data == self._data) then
+    return false
+  elseif not pacing.are_current(self._caches) then
+    return true
+  end
+  for _, name in ipairs(catch_up(self)) do
+    let_go(self, name)
+  end
+  local free = self._assignment:count_free()
+  if free == 0 or free > 1 and not self._options.uniform then -- a custom `place` is asked about every item
+    return free == 0
+  end
+  local moves = self._assignment:plan(settled.members, true)
+  for _, move in ipairs(moves) do
+    if move.to == self._options.id and not self._released[move.name] then
+      take(self, group, move.name, fn)
+    end
+  end
+  return not moves[2]
+end
+
 -- Acts on what is there now; the seconds until there is more to do, nil: when something changes.
 local function look(self, group, fn)
   local runtime, options = self._client.runtime, self._options
   for _, name in ipairs(catch_up(self)) do
     let_go(self, name)
   end
+  self._settled, self._released = nil, {}
   if self._is_draining then
     if not next(self._mine) then
       self:close()
@@ -259,6 +287,7 @@ local function look(self, group, fn)
   local moves = self._assignment:plan(members, may == "take" or options.is_sticky and not is_regrouping)
   if not (moves[1] and moves[#moves].from) then -- the moves of owned items come last
     self._regroups_until = now
+    self._settled = { members = members, revision = self._members._state.revision, data = self._data }
   end
   for _, move in ipairs(moves) do
     if move.to == options.id and not move.from then
@@ -374,10 +403,11 @@ local function take_part(scope, self, group, fn)
   self._scope = scope
   local ok, message, code = follow_all(self, group)
   self._joining = ok and not self._stopped and group:spawn(join, self)
+  local early = self._options.is_eager and function() return take_early(self, group, fn) end or nil
   while not code and not self._stopped and not self._ended do
     ok, message, code = self._wake:wait(self._member and look(self, group, fn) or nil)
     if ok then
-      ok, message, code = self._client.runtime:sleep(SPREAD)
+      ok, message, code = pacing.gather(self._client.runtime, self._wake, early)
     end
   end
   if self._ended and not code then
@@ -390,7 +420,7 @@ local function lead(group, self, fn)
   group.is_one_job = true -- see nginx/step_down.lua
   local _, message, code = self._client.runtime:scope(take_part, self, group, fn)
   if self._has_spared then -- a function that has called `close` may finish its last write
-    self._client.runtime:sleep(SPREAD)
+    self._client.runtime:sleep(pacing.SPREAD)
   end
   stop(self)
   if self._closed then
@@ -412,7 +442,7 @@ function Shares:run(fn, grace)
     return true
   end
   self._running, self._caches, self._stopped, self._member, self._ended = true, {}, false, nil, nil
-  self._grace = grace
+  self._grace, self._settled = grace, nil
   local off = runtime:if_gone(stop, self)
   local results = { pcall(runtime.group, runtime, lead, self, fn) }
   stop(self)

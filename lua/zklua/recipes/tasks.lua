@@ -300,6 +300,7 @@ function Tasks:work(options)
   share = new_share(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = data(), settle = options.settle or SETTLE,
     describe = placement.decode, place = placement.rule(options.policy, balance),
+    is_eager = balance ~= true, -- otherwise a task that was placed during a burst would soon be moved
     is_sticky = balance ~= true, may_move = function(name) return not worker.pinned[name] end,
     on_item = function(...) worker.marks:see_task(...) end, on_look = function(...) worker.marks:see_workers(...) end,
     on_stop = function() worker.marks:close() end,

@@ -108,6 +108,22 @@ function Assignment:has_items(owner)
   return self.buckets[owner] ~= nil
 end
 
+---@param name string  of an item, which may be unknown
+---@return boolean
+function Assignment:is_owned(name)
+  return self.items[name] ~= nil and self.items[name].bucket.owner ~= FREE
+end
+
+--- The number of items without an owner.
+---@return integer
+function Assignment:count_free()
+  local count = 0
+  for _, bucket in pairs(self.buckets[FREE] or {}) do
+    count = count + bucket.items.count
+  end
+  return count
+end
+
 -- Sorts the items into new buckets if the members name other kinds than before.
 local function classify(self, members)
   local named = {}
