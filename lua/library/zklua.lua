@@ -7031,6 +7031,12 @@ function Tasks:result(name, options) end
 ---
 --- Errors: CANCELLED, CLOSED, NOAUTH, SESSIONEXPIRED (if the session is not renewed).
 ---
+--- #### When a task starts
+---
+--- A worker with a free slot takes a new task at once. It first gathers changes for up to 20 ms during a burst of tasks,
+--- for a task that a worker has released, and always with `balance = true`. After a worker has joined or left, tasks wait
+--- for up to `settle`.
+---
 --- #### Functions as handlers
 ---
 --- A function runs in its own coroutine, and gets a `zklua.TaskInHand`.
