@@ -3707,8 +3707,8 @@ function Held:with(options, fn) end
 --- * Readers that follow each other in memory are admitted together, and can have the same `token`.
 --- * Tries have a separate limit of 32. Further tries wait for their answers.
 ---
---- Under overload, a call of a client with few waiters can find 32 positions of each other client before it. It succeeds
---- only if its `wait` is long enough for all those turns.
+--- Once a call in memory times out or is cancelled, the client is overloaded until no more than 32 of its calls wait. It
+--- then keeps only 4 positions for each kind of call in memory, so that the calls of other clients get their turns too.
 ---
 --- #### Sequence number overflow
 ---

@@ -5,6 +5,10 @@
 --- them. So a call that gives up leaves its position to the next. Otherwise, in an overloaded queue with equal
 --- timeouts, every contender would reach the front just as its time runs out.
 ---
+--- When a call gives up in memory, the lock is overloaded. Each group of calls then keeps only OVERLOADED_MAX background
+--- contenders, so that listings are short and other clients' calls reach the front in time. That lasts until no more
+--- than CONTENDERS_MAX of the client's calls wait.
+---
 --- Tries have a limit of their own, so that they need not wait for the contenders that stay.
 local deadlines = require "zklua.task.deadline"
 local ephemeral = require "zklua.contender.ephemeral"
@@ -14,6 +18,7 @@ local readers = require "zklua.contender.line.reader_batch"
 local tasks = require "zklua.task.task"
 
 local CONTENDERS_MAX = 32
+local OVERLOADED_MAX = 4 -- enough to keep the lock busy
 
 ---@class zklua.LocalContender
 ---@field seats table  as of seat.lua
@@ -42,6 +47,7 @@ local CONTENDERS_MAX = 32
 ---@field groups table<string, zklua.CallGroup>
 ---@field arrivals integer
 ---@field refusals integer|nil  calls that have got BUSY in memory
+---@field is_overloaded boolean|nil
 ---@field stand function  as of `M.stand`
 ---@field stay boolean
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
@@ -179,11 +185,24 @@ local function cancel(contender)
   contender.task:cancel()
 end
 
+-- The waiting calls: those in memory, and those that contend themselves.
+---@param queue zklua.LocalQueue
+---@return integer
+local function count_calls(queue)
+  local count = #queue
+  for _, group in pairs(queue.groups) do
+    count = count + group.calls - group.contenders
+  end
+  return count
+end
+
 -- Cancels the contenders that no call can use, and starts one for each of the oldest calls that have none.
 function balance(queue)
+  queue.is_overloaded = queue.is_overloaded and count_calls(queue) > CONTENDERS_MAX
+  local most = queue.is_overloaded and OVERLOADED_MAX or CONTENDERS_MAX
   for i = #queue, 1, -1 do
     local group = queue[i].task and queue[i].group
-    if group and group.contenders > group.calls then
+    if group and group.contenders > math.min(group.calls, most) then
       cancel(queue[i])
     end
   end
@@ -195,14 +214,18 @@ function balance(queue)
       cancel(contender)
     end
   end
-  local seen = {}
+  local seen, missing = {}, 0
+  for _, group in pairs(queue.groups) do
+    missing = missing + math.max(0, math.min(group.calls, most) - group.contenders)
+  end
   for call in queue.calls:each() do
-    if #queue >= CONTENDERS_MAX then
+    if missing <= 0 or #queue >= CONTENDERS_MAX then
       break
     end
     local group = call.group
     seen[group] = (seen[group] or 0) + 1
-    if seen[group] > group.contenders then
+    if seen[group] > group.contenders and group.contenders < most then
+      missing = missing - 1
       local contender = { seats = call.seats, group = group }
       queue[#queue + 1], group.contenders = contender, group.contenders + 1
       contender.task = queue.connection.runtime:daemon(contend, queue, contender, group)
@@ -213,6 +236,7 @@ end
 ---@param queue zklua.LocalQueue
 ---@param call zklua.QueuedCall
 local function give_up(queue, call)
+  queue.is_overloaded = queue.is_overloaded or not call.answer.reason
   unlist(call)
   deliver(call.seats.client, nil, call.answer.reason and call.answer.reason[1])
   call.answer:set({})

@@ -109,6 +109,27 @@ describe("many calls of one client", function()
     end
   end
 
+  it("leave room for another client's call under overload, and take 32 positions again afterwards", function()
+    local ends, served = world.time + 5, 0
+    for _ = 1, 3 do
+      crowd(100, 0.01, function(zk, c, i)
+        while world.time < ends or i <= 30 do
+          c:lock("/l"):with(world.time < ends and 1 or 100, function() zk.sleep(0.03) end)
+        end
+      end)
+    end
+    run(2.5)
+    crowd(1, 0, function(_, c)
+      for _ = 1, 4 do
+        assert(c:lock("/l"):with(1, function() served = served + 1 end))
+      end
+    end)
+    run(2.4)
+    assert.equal(4, served)
+    run(2)
+    assert.near(90, #nodes(), 2)
+  end)
+
   -- Two clients take turns in calling, `count` times each. Returns the calls' numbers in the order of their turns.
   local function order_of(count)
     local order = {}
@@ -150,7 +171,7 @@ describe("many calls of one client", function()
     run(0.5)
     assert.equal(33, #nodes())
     run(0.6)
-    assert.equal(33, #nodes())
+    assert.equal(1 + 16 + 4, #nodes()) -- the holder, the first calls that still wait, and the overloaded rest
     run(1)
     assert.equal(1, #nodes())
     assert.same({}, clients[2].connection.wait_queues)
