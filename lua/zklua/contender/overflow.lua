@@ -5,9 +5,8 @@
 --- them. So a call that gives up leaves its position to the next. Otherwise, in an overloaded queue with equal
 --- timeouts, every contender would reach the front just as its time runs out.
 ---
---- When a call gives up in memory, the lock is overloaded. Each group of calls then keeps only OVERLOADED_MAX background
---- contenders, so that listings are short and other clients' calls reach the front in time. That lasts until no more
---- than CONTENDERS_MAX of the client's calls wait.
+--- Lasting positions could make the queue so long that no new call of another client reaches the front in time. So the
+--- limit for them falls by one when a position has taken longer than its call's `wait`, and rises by one otherwise.
 ---
 --- Tries have a limit of their own, so that they need not wait for the contenders that stay.
 local deadlines = require "zklua.task.deadline"
@@ -18,7 +17,7 @@ local readers = require "zklua.contender.line.reader_batch"
 local tasks = require "zklua.task.task"
 
 local CONTENDERS_MAX = 32
-local OVERLOADED_MAX = 4 -- enough to keep the lock busy
+local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 
 ---@class zklua.LocalContender
 ---@field seats table  as of seat.lua
@@ -36,6 +35,7 @@ local OVERLOADED_MAX = 4 -- enough to keep the lock busy
 ---@field group zklua.CallGroup
 ---@field number integer  in order of arrival
 ---@field deadline number  math.huge: none
+---@field wait number  seconds from its arrival until then
 ---@field answer zklua.Flag  its reason is { place, message, code }; an empty one means "start again"
 ---@field unlist function|nil  while it is among the `calls` of its queue
 
@@ -46,8 +46,9 @@ local OVERLOADED_MAX = 4 -- enough to keep the lock busy
 ---@field calls table  of base/handlers.lua; this and the following fields are set once a call waits in memory
 ---@field groups table<string, zklua.CallGroup>
 ---@field arrivals integer
----@field refusals integer|nil  calls that have got BUSY in memory
----@field is_overloaded boolean|nil
+---@field limit integer  background contenders are started while there are fewer contenders
+---@field refusals integer|nil  how often the oldest call has timed out
+---@field refuses_batches boolean|nil  the server has rejected a batch of readers
 ---@field stand function  as of `M.stand`
 ---@field stay boolean
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
@@ -131,6 +132,14 @@ local function take_readers(queue, group, is_overloaded)
   return batch
 end
 
+---@param client zklua.Client
+---@param place table|false|nil
+local function discard(client, place)
+  for _, node in ipairs(place and (place.nodes or { place.node }) or {}) do
+    ephemeral.sweep(client, node)
+  end
+end
+
 -- Gives `place` to `call`, or deletes its nodes if there is no call, or it has given up.
 ---@param client zklua.Client
 ---@param call zklua.QueuedCall|nil
@@ -141,11 +150,28 @@ local function deliver(client, call, place, message, code)
   if call and not call.answer.reason then
     unlist(call)
     call.answer:set({ place, message, code })
-  elseif place then
-    for _, node in ipairs(place.nodes or { place.node }) do
-      ephemeral.sweep(client, node)
-    end
+  else
+    discard(client, place)
   end
+end
+
+-- Admits the readers in memory beside `place`. Returns whether that is still known to be at the front.
+---@param queue zklua.LocalQueue
+---@param group zklua.CallGroup
+---@param place table
+---@param is_overloaded boolean
+---@return boolean
+local function admit_readers(queue, group, place, is_overloaded)
+  local batch = queue.refuses_batches and {} or take_readers(queue, group, is_overloaded)
+  if not batch[1] then
+    return true
+  end
+  local places, is_at_front = readers.admit(place.node, batch)
+  queue.refuses_batches = is_at_front and not places[1]
+  for i, call in ipairs(batch) do
+    deliver(call.seats.client, call, places[i])
+  end
+  return is_at_front
 end
 
 ---@param queue zklua.LocalQueue
@@ -154,18 +180,17 @@ end
 local function contend(queue, contender, group)
   local seats, arrivals, refusals = contender.seats, queue.arrivals, queue.refusals
   local client = seats.client ---@type zklua.Client
+  local began = client.runtime:now()
   local place, message, code = queue.stand(client, seats, client:never(), client:never(), queue.stay, contender)
   contender.task = nil
-  if contender.group and place and seats.kind == "read" then
-    local batch = take_readers(queue, group, queue.refusals ~= refusals)
-    local places = batch[1] and readers.admit(place.node, batch)
-    for i, call in ipairs(batch) do
-      deliver(client, call, places[i])
-    end
-  end
-  if place then
-    place.id = seats.id
-    deliver(client, next_of(queue, group), place)
+  if contender.group and place and seats.kind == "read"
+    and not admit_readers(queue, group, place, queue.refusals ~= refusals) then
+    discard(client, place)
+  elseif place then
+    local call = next_of(queue, group)
+    local step = call and queue.stay and client.runtime:now() - began > call.wait and -1 or 1
+    queue.limit, place.id = math.max(CONTENDERS_MIN, math.min(CONTENDERS_MAX, queue.limit + step)), seats.id
+    deliver(client, call, place)
   elseif contender.group then
     for call in queue.calls:each() do -- a later call needs a later answer, and LIMIT may be due to a long id
       if call.group == group and call.number <= arrivals and (code ~= "LIMIT" or call.seats.id == seats.id) then
@@ -185,24 +210,11 @@ local function cancel(contender)
   contender.task:cancel()
 end
 
--- The waiting calls: those in memory, and those that contend themselves.
----@param queue zklua.LocalQueue
----@return integer
-local function count_calls(queue)
-  local count = #queue
-  for _, group in pairs(queue.groups) do
-    count = count + group.calls - group.contenders
-  end
-  return count
-end
-
 -- Cancels the contenders that no call can use, and starts one for each of the oldest calls that have none.
 function balance(queue)
-  queue.is_overloaded = queue.is_overloaded and count_calls(queue) > CONTENDERS_MAX
-  local most = queue.is_overloaded and OVERLOADED_MAX or CONTENDERS_MAX
   for i = #queue, 1, -1 do
     local group = queue[i].task and queue[i].group
-    if group and group.contenders > math.min(group.calls, most) then
+    if group and group.contenders > group.calls then
       cancel(queue[i])
     end
   end
@@ -214,18 +226,14 @@ function balance(queue)
       cancel(contender)
     end
   end
-  local seen, missing = {}, 0
-  for _, group in pairs(queue.groups) do
-    missing = missing + math.max(0, math.min(group.calls, most) - group.contenders)
-  end
+  local seen = {}
   for call in queue.calls:each() do
-    if missing <= 0 or #queue >= CONTENDERS_MAX then
+    if #queue >= queue.limit then
       break
     end
     local group = call.group
     seen[group] = (seen[group] or 0) + 1
-    if seen[group] > group.contenders and group.contenders < most then
-      missing = missing - 1
+    if seen[group] > group.contenders then
       local contender = { seats = call.seats, group = group }
       queue[#queue + 1], group.contenders = contender, group.contenders + 1
       contender.task = queue.connection.runtime:daemon(contend, queue, contender, group)
@@ -236,9 +244,8 @@ end
 ---@param queue zklua.LocalQueue
 ---@param call zklua.QueuedCall
 local function give_up(queue, call)
-  queue.is_overloaded = queue.is_overloaded or not call.answer.reason
   unlist(call)
-  deliver(call.seats.client, nil, call.answer.reason and call.answer.reason[1])
+  discard(call.seats.client, call.answer.reason and call.answer.reason[1])
   call.answer:set({})
   balance(queue)
 end
@@ -287,7 +294,7 @@ local function adopt(seats, place)
   for _, node in ipairs(place.nodes or { place.node }) do
     ephemeral.tie(client, node)
     if place.id ~= seats.id then -- only observers read it, so the caller need not wait, and it may fail
-      client.runtime:daemon(client.set, client, node.path, seats.id, { version = 0, repeatable = true })
+      client.runtime:updater(client.set, client, node.path, seats.id, { version = 0, repeatable = true })
     end
   end
   return place
@@ -303,11 +310,14 @@ local function wait_in_memory(queue, seats, deadline, answered, stay)
   local runtime, name = queue.connection.runtime, seats:group()
   runtime:waiter("acquire") -- these raise before anything is changed
   queue.connection.session:check_process()
+  if queue.connection.fail_fast and not queue.connection.session.connected then
+    return queue.connection:failed("NOTCONNECTED", nil, "acquire", seats.path)
+  end
   local start, group = runtime:now(), queue.groups[name] or { calls = 0, contenders = 0 }
   queue.groups[name], queue.arrivals, group.calls = group, queue.arrivals + 1, group.calls + 1
   local call = { seats = seats, group = group, number = queue.arrivals, answer = flags.new(runtime),
     deadline = deadline - start < deadlines.FOREVER / 2 and deadline or math.huge }
-  call.unlist = queue.calls:add(call)
+  call.wait, call.unlist = call.deadline - start, queue.calls:add(call)
   balance(queue)
   local off = runtime:if_gone(give_up, queue, call)
   local is_answered, message, code = call.answer:wait((queue.stay and deadline or answered) - start)
@@ -320,12 +330,14 @@ local function wait_in_memory(queue, seats, deadline, answered, stay)
   elseif answer[3] then
     return answer[1], answer[2], answer[3]
   end
+  if is_answered == false and queue.calls:first(1)[1] == call then -- not just one with a shorter wait
+    queue.refusals = (queue.refusals or 0) + 1
+  end
   give_up(queue, call)
   message = is_answered == false and queue.stay and busy_message(queue, call, runtime:now() - start) or message
   if code then
     return nil, message, code
   elseif message then
-    queue.refusals = (queue.refusals or 0) + 1
     return false, message, "BUSY"
   elseif runtime:now() >= answered then
     return queue.connection:failed("TIMEOUT", nil, "acquire", seats.path)
@@ -354,6 +366,7 @@ function M.stand(stand, client, seats, deadline, answered, stay)
     if seats.what ~= "election" or left < deadlines.FOREVER / 2 and seats.id == client.id and not seats.priority then
       if not queue.calls then
         queue.calls, queue.groups, queue.arrivals, queue.stand, queue.stay = handlers.new(), {}, 0, stand, stays
+        queue.limit = CONTENDERS_MAX
       end
       return wait_in_memory(queue, seats, deadline, answered, stay)
     end

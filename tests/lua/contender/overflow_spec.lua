@@ -17,11 +17,10 @@ local RECIPES = {
 }
 
 describe("many calls of one client", function()
-  local world, start, processes, clients
+  local world, server, start, processes, clients
 
   before_each(function()
-    local _
-    world, _, start = new_world()
+    world, server, start = new_world()
     processes, clients = {}, {}
   end)
 
@@ -109,26 +108,118 @@ describe("many calls of one client", function()
     end
   end
 
-  it("leave room for another client's call under overload, and take 32 positions again afterwards", function()
-    local ends, served = world.time + 5, 0
+  it("leave room for the calls of another client under overload #heavy", function()
+    local ends, served = world.time + 30, 0
     for _ = 1, 3 do
-      crowd(100, 0.01, function(zk, c, i)
-        while world.time < ends or i <= 30 do
-          c:lock("/l"):with(world.time < ends and 1 or 100, function() zk.sleep(0.03) end)
+      crowd(60, 0.01, function(zk, c)
+        while world.time < ends do
+          c:lock("/l"):with(1, function() zk.sleep(0.03) end)
         end
       end)
     end
-    run(2.5)
+    run(10)
     crowd(1, 0, function(_, c)
-      for _ = 1, 4 do
-        assert(c:lock("/l"):with(1, function() served = served + 1 end))
+      while world.time < ends - 2 do
+        c:lock("/l"):with(1, function() served = served + 1 end)
       end
     end)
-    run(2.4)
-    assert.equal(4, served)
-    run(2)
-    assert.near(90, #nodes(), 2)
+    run(22)
+    assert.is_true(served >= 5, served)
   end)
+
+  it("keep their share of the turns, and their order, after an impatient call", function()
+    local turns, order, ends = { 0, 0 }, {}, world.time + 12
+    for session = 1, 2 do
+      crowd(50, 0.001, function(zk, c, i)
+        while world.time < ends do
+          assert(c:lock("/l"):with(60, function()
+            turns[session] = turns[session] + (world.time < ends and 1 or 0)
+            zk.sleep(0.03)
+          end))
+          assert(session == 2 or i > 1 or world.time > ends or not c:lock("/l"):acquire(0.01))
+        end
+      end)
+    end
+    crowd(200, 0.001, function(zk, c, i)
+      local lock = i % 4 == 0 and c:rwlock("/rw"):write() or c:rwlock("/rw"):read()
+      lock:with(i == 150 and 0.1 or 60, function()
+        order[#order + 1] = i
+        zk.sleep(0.05)
+      end)
+    end)
+    run(20)
+    assert.near(turns[1], turns[2], turns[2] / 5)
+    assert.equal(199, #order)
+    for place, i in ipairs(order) do
+      assert.near(i, place, 32)
+    end
+  end)
+
+  it("fail at once without a connection if the client has fail_fast", function()
+    hold(function(c) return c:lock("/l") end)
+    local code, seconds
+    processes[#processes + 1] = start("fast", function(zk)
+      local c = assert(zk.connect({ fail_fast = true }))
+      for _ = 1, 40 do
+        zk.spawn(function() c:lock("/l"):acquire(10) end)
+      end
+      zk.sleep(1)
+      server:crash()
+      zk.sleep(0.5)
+      local began = world.time
+      code, seconds = select(3, c:lock("/l"):acquire(4)), world.time - began
+      zk.sleep(1000)
+    end, 30)
+    run(8)
+    assert.same({ "NOTCONNECTED", 0 }, { code, seconds })
+  end)
+
+  for name, is_reply_lost in pairs({ ["before their batch"] = false, ["while its reply is lost"] = true }) do
+    it("admit no reader beside a writer if their nodes are deleted " .. name, function()
+      local release, is_writing, reads, has_hit = hold(writer), false, 0, false
+      local function delete_and_write()
+        crowd(1, 0, function(zk, c)
+          for _, child in ipairs(assert(c:children("/l"))) do
+            assert(c:delete("/l/" .. child, { missing_ok = true }))
+          end
+          assert(writer(c):with(function()
+            is_writing = true
+            zk.sleep(3)
+            is_writing = false
+          end))
+        end)
+      end
+      crowd(100, 0.001, function(zk, c, i)
+        if i == 1 then
+          local multi, net, process = c.transaction, networks.of(world), processes[#processes].name
+          function c.transaction(...) -- only a batch of readers makes one
+            if not has_hit then
+              has_hit = true
+              local link = net:links_of(process)[1]
+              if is_reply_lost then
+                link:lose("back")
+                world:at(world.time + 0.1, delete_and_write)
+                world:at(world.time + 1, link.cut, link)
+              else
+                delete_and_write()
+                link:hold()
+                world:at(world.time + 1, link.release, link)
+              end
+            end
+            return multi(...)
+          end
+        end
+        assert(reader(c):with(function()
+          assert(not (is_writing and i > 32), "a reader has started beside the writer")
+          reads = reads + 1
+        end))
+      end)
+      run(1)
+      release()
+      run(10)
+      assert.same({ true, 100, {} }, { has_hit, reads, nodes() })
+    end)
+  end
 
   -- Two clients take turns in calling, `count` times each. Returns the calls' numbers in the order of their turns.
   local function order_of(count)
@@ -171,7 +262,7 @@ describe("many calls of one client", function()
     run(0.5)
     assert.equal(33, #nodes())
     run(0.6)
-    assert.equal(1 + 16 + 4, #nodes()) -- the holder, the first calls that still wait, and the overloaded rest
+    assert.equal(33, #nodes())
     run(1)
     assert.equal(1, #nodes())
     assert.same({}, clients[2].connection.wait_queues)

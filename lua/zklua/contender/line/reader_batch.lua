@@ -16,10 +16,11 @@ function M.size(line)
   return #(connection.options.chroot or "") + #line.full + #line.id + #(connection.acl or "") + 128
 end
 
---- Returns a place at the front for each call, or none on failure.
+--- Returns a place at the front for each call, or none on failure; and whether `first` is still known to be there.
+--- After a reconnection it is not, because the nodes may have been deleted while the reply was lost.
 ---@param first zklua.Ephemeral  the node of the reader at the front
 ---@param calls zklua.QueuedCall[]
----@return { node: zklua.Ephemeral, id: string }[]
+---@return { node: zklua.Ephemeral, id: string }[] places, boolean is_at_front
 function M.admit(first, calls)
   local line, places, ids = calls[1].seats --[[@as zklua.Line]], {}, {}
   local client, number = line.client, first.name:sub(#select(3, dialects.shape(first.name)) + 1)
@@ -29,21 +30,26 @@ function M.admit(first, calls)
     ids[i] = id
     transaction:create(paths.child(first.parent, id .. suffix .. number), call.seats.id, { ephemeral = true })
   end
-  local results = first.session.alive and transaction:commit({ deadline = client:never(), repeatable = true })
+  if not first.session.alive then
+    return places, false
+  end
+  local connected_at = client.connection.connected_at
+  local results, _, _, index = transaction:commit({ deadline = client:never(), repeatable = true })
+  local is_at_front = first.session.connected and client.connection.connected_at == connected_at and index ~= 1
   if not results then
-    return places
+    return places, is_at_front
   end
   for i, call in ipairs(calls) do
     local node = ephemeral.settled(ephemeral.expect(client, first.parent, ids[i]), results[1 + i].path,
       results[1 + i].stat)
     node.token = first.czxid
-    if first.session.alive then
+    if is_at_front then
       places[i] = { node = node, id = call.seats.id }
-    else -- either session may have created it
+    else
       ephemeral.sweep(client, node)
     end
   end
-  return places
+  return places, is_at_front
 end
 
 return M
