@@ -56,12 +56,13 @@ function Client:listings(list, options, stats_of) end
 ---@param list string[][]
 ---@param options zklua.CallOptions
 ---@param per_node boolean|nil
+---@param last_code string|nil
 ---@return zklua.ReadResult[]|nil, string|nil message, zklua.Code|nil
-function Client:read_parts(list, options, per_node) end
+function Client:read_parts(list, options, per_node, last_code) end
 
 ---@param list string[][]
 ---@param deadline number
----@return fun(): zklua.ReadResult[]|nil
+---@return fun(): zklua.ReadResult[]|nil, string|nil
 function Client:begin_reads(list, deadline) end
 
 ---@param parent string

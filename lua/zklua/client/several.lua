@@ -189,9 +189,10 @@ function M.attach(Client)
   --- jute.maxbuffer or 4 MiB, whichever is more, and the caller does not know the sizes of the nodes.
   ---@param options { deadline: number }
   ---@param per_node boolean|nil  a node over `reply_max` is a result with the code TOOLARGE, and does not fail the call
-  function Client:read_parts(list, options, per_node)
+  ---@param last_code string|nil  of a request for the same list, of several nodes
+  function Client:read_parts(list, options, per_node, last_code)
     local results, message, code = nil, nil, "LIMIT"
-    if #list <= M.READS_MAX then
+    if #list <= M.READS_MAX and not TOO_LONG[last_code] then
       results, message, code = ((self.prefix or not list[1]) and self.read_many or read_many)(self, list, options)
     end
     if not TOO_LONG[code] then
@@ -225,11 +226,11 @@ function M.attach(Client)
     return results
   end
 
-  --- Submits the gets of `read_parts` as one request, and returns a function that waits for their results. That returns
-  --- nil if the request has failed; `read_parts` then has the results or the reason.
+  --- Submits the gets of `read_parts` as one request, and returns a function that waits for their results. After a
+  --- failure, that returns nil and a code for `read_parts`.
   ---@param list { [1]: "get", [2]: string }[]  not empty
   ---@param deadline number
-  ---@return fun(): table[]|nil
+  ---@return fun(): table[]|nil, string|nil
   function Client:begin_reads(list, deadline)
     local session, task = self.connection.session, self.runtime:current()
     local xid = session.core:multi_read(self.prefix and check_reads(self, list) or list, deadline, false)
@@ -237,7 +238,7 @@ function M.attach(Client)
     return function()
       if reply then
         local code, results = session:settle(task, reply, xid)
-        return not code and session.alive and results or nil
+        return not code and session.alive and results or nil, code
       end
     end
   end

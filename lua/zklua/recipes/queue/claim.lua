@@ -129,12 +129,12 @@ function Claims:read(claims)
   reads[#reads + 1] = { "get", place.ids }
   local reply = client:begin_reads(reads, limit.deadline)
   return function()
-    local results = reply()
+    local results, code = reply()
     if results then
       return results
     end
     return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads, limit,
-      true)
+      true, code)
   end
 end
 

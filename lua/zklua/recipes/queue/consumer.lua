@@ -116,7 +116,7 @@ end
 ---@param code string|nil
 function Consumer:answer(take, item, message, code)
   if not take.is_over then
-    take.is_over, take.item, take.message, take.code = true, item, message, code
+    take.is_over, take.item, take.message, take.code, self.as_of = true, item, message, code, nil
     take.leave()
     if take.leave_overdue then
       take.leave_overdue()
@@ -324,13 +324,14 @@ function Consumer:await(take, deadline, answered)
   self:answer(take, nil, message, code)
 end
 
---- Ends a take whose task has ended, as a host's request can. A closure would not do: nginx clears the stack of an
---- aborted coroutine, and with it the closure's upvalues.
+--- Ends a take without waiting, as when a host's request has ended. A closure would not do: nginx clears the stack of
+--- an aborted coroutine, and with it the closure's upvalues.
 ---@param take zklua.QueueTake
 function Consumer:abandon(take)
   take.off_closed()
   self:answer(take, nil, "CANCELLED: the request has ended", "CANCELLED")
   if take.item then
+    take.item._is_unused = take.is_reserved
     take.item:_abandon()
   end
 end
@@ -358,14 +359,14 @@ function Consumer:enqueue(id, closed, needs_acl, is_reserved)
 end
 
 --- Begins a task's next take just before a request of its acknowledgement, so that both share that round trip: the
---- read with an update of the view, if one is due, and the commit with the claim. The task must pass the result to
---- `take` or to `cancel`.
+--- read with an update of the view, if one is due, and the commit with the claim. Without a known backlog that would
+--- only add requests. The task must pass the result to `take`, `cancel` or `abandon`.
 ---@param id string
 ---@param closed zklua.Flag
 ---@param is_commit boolean
 ---@return zklua.QueueTake|nil
 function Consumer:reserve(id, closed, is_commit)
-  if M.running(self.client, self.key) ~= self then
+  if M.running(self.client, self.key) ~= self or not self.supply.view:has_backlog() then
     return nil
   elseif not (is_commit or self.supply:needs_update()) then
     self.current_at = self.client.runtime:now()
@@ -402,7 +403,7 @@ end
 ---@param deadline number
 ---@param answered number
 ---@param needs_acl boolean  the caller deletes the item at once
----@param take zklua.QueueTake|nil  from `reserve`; it is used unless `is_reserved` stays true
+---@param take zklua.QueueTake|nil  from `reserve`; it is ignored if it has been used or has failed
 ---@return zklua.QueueItem|nil item, string|nil message, string|nil code
 function Consumer:take(id, closed, deadline, answered, needs_acl, take)
   local client = self.client

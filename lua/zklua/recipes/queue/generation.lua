@@ -35,6 +35,7 @@ local M = {}
 ---@field changes integer  how often the versions had to be read again for this node
 ---@field has_freed boolean|nil  the mark has deleted claims, so earlier readings lack free items
 ---@field checks zklua.Transaction|nil  see `transaction`
+---@field worker string|nil  the node that those check
 
 ---@param result { data: string, stat: zklua.Stat }
 ---@return string|table
@@ -108,10 +109,11 @@ end
 --- Returns a new transaction that checks the generation, and first a consumer's worker node if that is given.
 ---@param place zklua.QueuePlace
 ---@param generation zklua.QueueGeneration
----@param worker string|nil  the same in each call for this generation
+---@param worker string|nil
 ---@return zklua.Transaction
 function M.transaction(place, generation, worker)
-  if not generation.checks then
+  if not generation.checks or generation.worker ~= worker then
+    generation.worker = worker
     local checks = place.client:transaction():without_stats()
     generation.checks = (worker and checks:check(worker) or checks):check(place.items, { version = generation.items })
       :check(place.claims, { version = generation.claims })

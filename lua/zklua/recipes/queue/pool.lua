@@ -29,7 +29,7 @@ local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
 ---@field take zklua.QueueTake|nil
 ---@field consumer zklua.QueueConsumer  of that take
 ---@field reserve fun(is_commit: boolean)  begins it, unless the task is about to stop or to pause
----@field finish fun()  cancels it unless it was used
+---@field cancel_unused fun(has_stalled: boolean?)  waits for the release of its item, unless the server has stalled
 
 local M = {}
 
@@ -102,17 +102,13 @@ local function new_next_take(pool)
       self.consumer, self.take = consumer, consumer:reserve(queue._id, queue._closed, is_commit)
     end
   end
-  function self.finish()
+  function self.cancel_unused(has_stalled)
     if self.take and self.take.is_reserved then
-      self.consumer:cancel(self.take)
+      self.consumer[has_stalled and "abandon" or "cancel"](self.consumer, self.take)
     end
     self.take = nil
   end
-  task:on_end(function()
-    if self.take then -- after an error
-      self.consumer:abandon(self.take)
-    end
-  end)
+  task:on_end(function() self.cancel_unused(true) end) -- after an error
   return self
 end
 
@@ -127,7 +123,7 @@ local function share(pool)
   while true do
     local suspect = queue._consumer and queue._consumer.attempts.suspect
     if suspect or pool.kept >= KEPT_MAX then
-      next_take.finish()
+      next_take.cancel_unused()
     end
     if suspect then
       suspect:wait() -- an item that is taken now could not start
@@ -140,13 +136,13 @@ local function share(pool)
     else
       item, message, code = M.take(queue, deadline and deadline - runtime:now(), next_take.take)
     end
-    next_take.finish()
+    next_take.cancel_unused()
     if item then
       local before, ok = item.tries, nil
       pool.busy = pool.busy + 1
       ok, message, code = work(pool, item, next_take.reserve)
       if not ok or queue:_is_closed() then
-        next_take.finish()
+        next_take.cancel_unused(code == "CANCELLED" and not item._over) -- the acknowledgement has used up its time
       end
       pool.busy = pool.busy - 1
       if wait and (ok ~= false and not WAITS[code] or item.tries ~= before) then -- otherwise it has not run

@@ -62,6 +62,23 @@ describe("a queue worker with a backlog", function()
     end)
   end
 
+  it("begins no take during the acknowledgement of the only item", function()
+    faults.play(function(zk, _, on_send)
+      local queue, waiting = assert(zk.connect()):queue("/q"), {}
+      zk.spawn(function()
+        for _ = 1, 5 do
+          assert(zk.sleep(1) and queue:put("only"))
+        end
+      end)
+      assert(queue:each(function()
+        on_send(function(_, count)
+          waiting[#waiting + 1] = count == 2 and tostring(not queue._consumer.waiting:empty()) or nil
+        end)
+      end, { wait = 3 }))
+      assert.equal("false false false false false", table.concat(waiting, " "))
+    end)
+  end)
+
   -- Runs `play(zk, c, queue, disturb)` once for each of the worker's first writes. `disturb(fn)` calls fn(link) there.
   local function at_each_write(play)
     for nth = 1, 16 do
@@ -144,6 +161,25 @@ describe("a queue worker with a backlog", function()
       end)
     end)
   end
+
+  it("stops within the time for its acknowledgement if the server hangs", function()
+    faults.play(function(zk, server, on_send)
+      local queue, runs, hung_at = assert(zk.connect()):queue("/q"), 0, nil
+      fill(queue, 10)
+      local worker = zk.spawn(queue.each, queue, function()
+        runs = runs + 1
+        on_send(function(link, count)
+          if runs == 3 and count == 2 then
+            hung_at = server.world.time
+            link:hold()
+          end
+        end)
+      end)
+      assert(zk.sleep(1) and hung_at and worker:cancel())
+      worker:wait()
+      assert.near(6, server.world.time - hung_at, 0.5)
+    end)
+  end)
 
   it("releases the next item, in its position, if the acknowledgement is refused", function()
     faults.play(function(zk)
