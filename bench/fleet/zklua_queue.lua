@@ -1,4 +1,4 @@
---- `c:queue`, `c:tasks` and the floor for client.lua, with the public API and the default settings.
+--- `c:queue`, `c:tasks` and plain calls for client.lua, with the public API and the default settings.
 local zk = require("zklua")
 
 ---@param queue zklua.Queue
@@ -19,7 +19,7 @@ local function of_queue(queue)
   }
 end
 
---- The floor: the four requests that take and acknowledge an item, as plain calls. Each worker knows the names of its
+--- The four requests that take and acknowledge an item, one by one as plain calls. Each worker knows the names of its
 --- share of the backlog in advance, so it never looks for an item and never loses a race.
 ---@param client zklua.Client
 ---@return bench.FleetQueue

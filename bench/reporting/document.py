@@ -568,7 +568,7 @@ class Page:
                 self.text("""In the rows "{label}", zklua's workers are coroutines that share a process and its session
                     (`tasks = {tasks}`), and the memory is that of a process. Redis has one process and connection for
                     each worker, as in the other rows.""".format(**row))
-        self.text("""The plain calls are the floor: the four requests that take and acknowledge an item, by workers that
+        self.text("""The plain calls are the four requests that take and acknowledge an item, by workers that
             know their items in advance. The ratio to Redis compares the rate if there is a backlog, and otherwise the
             median delay. Only that figure appears in %s.""" % link_to(NOT_AHEAD))
         for row, count in itertools.product(part.settings["rows"], part.settings["workers"]):

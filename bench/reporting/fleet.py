@@ -33,7 +33,7 @@ from results import Figures, Part
 CLIENT = ROOT / "bench" / "fleet" / "client.lua"
 HEADER_BYTES = 52  # IPv4, and TCP with timestamps
 DAY_S = 86400
-FLOOR = "plain"  # the client that sends an item's four requests as plain calls
+PLAIN = "plain"  # the client that sends an item's four requests as plain calls
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,7 +53,7 @@ class Row:
         return [len(range(number, count, processes)) for number in range(processes)]
 
     def applies_to(self, client: str) -> bool:
-        if client == FLOOR:
+        if client == PLAIN:
             return self.backlog > 0 and self.tasks == 1
         return client != "redis" or (self.recipe == "queue" and not self.delayed)
 
@@ -246,7 +246,7 @@ class Round:
 def measure(part: Part, executables: dict[str, pathlib.Path], with_redis: bool, settings: Settings,
             rows: Sequence[Row] = ROWS, server: Optional[pathlib.Path] = CURRENT.executable) -> None:
     """Adds the rounds to `part`. `server` is a zklua executable, or None for Apache ZooKeeper. The executable
-    named FLOOR makes plain calls."""
+    named PLAIN makes plain calls."""
     for program in ["ss", *(["redis-server"] if with_redis else [])]:
         if not shutil.which(program):
             sys.exit("%s is not installed: run tools/setup utilities redis" % program)
@@ -263,6 +263,6 @@ def measure(part: Part, executables: dict[str, pathlib.Path], with_redis: bool, 
                 one = Round(stack, row, Redis(CURRENT.build), ["lua5.4", CLIENT, "redis"], [1] * count)
             else:
                 one = Round(stack, row, Zklua(CURRENT.build, executable=server) if server else Apache(CURRENT.build),
-                            [executables[client], CLIENT, FLOOR if client == FLOOR else row.recipe],
+                            [executables[client], CLIENT, PLAIN if client == PLAIN else row.recipe],
                             row.tasks_by_process(count))
             part.add("%s %d" % (row.name, count), client, one.measure(settings))

@@ -237,7 +237,7 @@ def contention(session: Session) -> None:
 
 
 def fleet(session: Session) -> None:
-    fleet_bench.measure(session.part, {**session.executables, fleet_bench.FLOOR: CURRENT.executable}, True,
+    fleet_bench.measure(session.part, {**session.executables, fleet_bench.PLAIN: CURRENT.executable}, True,
                         dataclasses.replace(session.scale.fleet, rounds=session.scale.slow_rounds))
 
 

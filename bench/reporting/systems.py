@@ -33,7 +33,7 @@ Totals = collections.defaultdict[str, float]
 class Settings:
     rounds: int = 5
     warm_up_s: float = 30
-    seconds: float = 1  # of a lock's round, and the most for one filling of a queue
+    seconds: float = 1  # of a lock's round, and the most for one filling of a large backlog
     backlogs: Sequence[int] = (200, 20000)
     jobs: int = 1000  # of a round; a smaller backlog is filled several times
     contenders: int = 10
@@ -93,11 +93,11 @@ def figures(totals: Totals, batches: list[list[Call]]) -> Figures:
 def queue_round(backlog: int, settings: Settings, system: System) -> Figures:
     totals: Totals = collections.defaultdict(float)
     jobs, batches = min(backlog, settings.jobs), []
+    seconds = settings.seconds * (1 if backlog > jobs else 10)  # a slow client must get through a small backlog too
     for _ in range(settings.jobs // jobs):
         system.fixture(backlog, "prepare")
         # Curator's worker needs one more item to stop. Its default executor belongs to the style handle-per-task.
-        calls = system.work(totals, "handle-per-task" if system.client in PEERS else "each", 1, settings.seconds,
-                            jobs - 2)
+        calls = system.work(totals, "handle-per-task" if system.client in PEERS else "each", 1, seconds, jobs - 2)
         wrong = contention.fault(contention.ROWS[0], [call.value for call in calls],
                                  int(system.fixture(backlog, "read")), backlog)
         if wrong:
