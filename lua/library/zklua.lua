@@ -3696,8 +3696,8 @@ function Held:with(options, fn) end
 --- not count. This also applies to read-write locks, semaphores, multilocks and `once`, but not to a dialect with a
 --- `prefix`.
 ---
---- * Further calls wait in the client's memory, in order of arrival. Calls of other clients can overtake them, and
----   `contenders` does not list them.
+--- * Further calls wait in the client's memory, in order of arrival. They can overtake the calls of other clients, or be
+---   overtaken by them. Neither `contenders` nor `zklua locks` counts them.
 --- * As the first 32 calls finish, the client takes new positions for those in memory. A position that reaches the
 ---   front goes to the oldest call, so a call that times out or is cancelled leaves its position to the next. Until
 ---   then, a position shows the `id` of the call for which it was taken.
@@ -3707,8 +3707,8 @@ function Held:with(options, fn) end
 --- * Readers that follow each other in memory are admitted together, and can have the same `token`.
 --- * Tries have a separate limit of 32. Further tries wait for their answers.
 ---
---- Once a call in memory times out or is cancelled, the client is overloaded until no more than 32 of its calls wait. It
---- then keeps only 4 positions for each kind of call in memory, so that the calls of other clients get their turns too.
+--- While its positions take longer than a call's `wait` to reach the front, the client takes fewer, down to 4. So the
+--- calls of clients with few waiters still get turns.
 ---
 --- #### Sequence number overflow
 ---
@@ -3881,7 +3881,8 @@ function Lock:revoke(options) end
 -- Read-write lock ------------------------------------------------------------------------------
 
 --- Returns a read-write lock, which many readers or one writer can hold. It is granted in order of arrival, so a reader
---- that arrives after a writer waits for that writer.
+--- that arrives after a writer waits for that writer. Beyond 32 waiting calls of one client, that holds only within the
+--- client: see "Heavy contention" under `c:lock`.
 ---
 --- The notes of `c:lock` apply, except that a hand-over to readers wakes all of them.
 ---
@@ -3958,7 +3959,8 @@ function WriteHeld:downgrade() end
 ---@field grace zklua.Grace|nil
 
 --- Returns a counting semaphore: a lock with a number of permits, which are granted in order of arrival. A request for
---- several permits gets all of them or waits, and later requests wait behind it.
+--- several permits gets all of them or waits, and later requests wait behind it. Beyond 32 waiting calls of one
+--- client, that order holds only within the client: see "Heavy contention" under `c:lock`.
 ---
 --- Failures are handled as for `c:lock`; see "Failures while waiting" and "Reusing a lock object" there.
 ---
@@ -5085,9 +5087,10 @@ function Item:with(...) end
 ---
 --- #### Claiming the next item
 ---
---- After a successful attempt, a task claims its next item together with the acknowledgement, which saves round trips
---- and an fsync. So it can have two items leased for a moment. It calls `fn` again only when the server has confirmed
---- the acknowledgement. A worker that stops meanwhile requeues that next item in its position, and no attempt counts.
+--- With a backlog, a task claims its next item together with an acknowledgement. Both then share a round trip, and on
+--- `zklua server` an fsync. So the task can have two items leased for a moment. It calls `fn` again only when the server
+--- has confirmed the acknowledgement. A worker that stops meanwhile requeues that next item in its position, and no
+--- attempt counts.
 ---
 --- #### Stopping a worker
 ---

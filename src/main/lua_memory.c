@@ -121,7 +121,7 @@ void zkl_lua_memory_install(lua_State *L)
 
 void zkl_lua_memory_close(lua_State *L)
 {
-#ifndef __SANITIZE_ADDRESS__ /* which would take it for leaks */
+#ifndef ZKL_ADDRESS_SANITIZER /* which would take it for leaks */
     lua_setallocf(L, allocate_at_the_end, NULL);
 #else
     (void)allocate_at_the_end;

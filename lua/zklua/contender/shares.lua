@@ -28,6 +28,7 @@ local sources = require "zklua.contender.shares.sources"
 local trackers = require "zklua.client.cache.changed_paths"
 local wrong = require "zklua.base.wrong"
 
+local LAST_WRITE = 0.02 -- seconds
 local REGROUPING = 10 -- seconds in which further rounds of moves belong to the last change of the members
 local REFUSED = 5 -- seconds until an item is tried again that the server refuses
 local HEAD_START = 0.2 -- seconds in which the others see that a member has left, before its next run joins
@@ -420,7 +421,7 @@ local function lead(group, self, fn)
   group.is_one_job = true -- see nginx/step_down.lua
   local _, message, code = self._client.runtime:scope(take_part, self, group, fn)
   if self._has_spared then -- a function that has called `close` may finish its last write
-    self._client.runtime:sleep(pacing.SPREAD)
+    self._client.runtime:sleep(LAST_WRITE)
   end
   stop(self)
   if self._closed then

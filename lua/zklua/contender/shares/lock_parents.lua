@@ -21,7 +21,7 @@ local function create(client, path)
 end
 
 --- Creates the parent in a task of its own, if one request is enough. The lock's task must be spawned next: a session's
---- requests keep their order, so both creates share a round trip and an fsync.
+--- requests keep their order, so both creates share a round trip, and can share an fsync.
 ---@param client zklua.Client
 ---@param locks zklua.Cache  of the folder of the locks
 ---@param path string  of the lock
