@@ -3708,7 +3708,7 @@ function Held:with(options, fn) end
 --- * Tries have a separate limit of 32. Further tries wait for their answers.
 ---
 --- While its positions take longer than a call's `wait` to reach the front, the client takes fewer, down to 4. So the
---- calls of clients with few waiters still get turns.
+--- calls of clients with few waiters still get turns, and a client with many gets most of the refusals.
 ---
 --- #### Sequence number overflow
 ---

@@ -36,7 +36,7 @@ local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 ---@field number integer  in order of arrival
 ---@field deadline number  math.huge: none
 ---@field wait number  seconds from its arrival until then
----@field answer zklua.Flag  its reason is { place, message, code }; an empty one means "start again"
+---@field answer zklua.Flag  its reason is { place, message, code }; an empty one means that it has given up
 ---@field unlist function|nil  while it is among the `calls` of its queue
 
 ---@class zklua.LocalQueue  its items are the contenders, the oldest first
@@ -46,9 +46,9 @@ local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 ---@field calls table  of base/handlers.lua; this and the following fields are set once a call waits in memory
 ---@field groups table<string, zklua.CallGroup>
 ---@field arrivals integer
----@field limit integer  background contenders are started while there are fewer contenders
+---@field limit integer  of the background contenders
 ---@field refusals integer|nil  how often the oldest call has timed out
----@field refuses_batches boolean|nil  the server has rejected a batch of readers
+---@field batch "sent"|"rejected"|nil  of readers; after a rejection, each reader needs a contender
 ---@field stand function  as of `M.stand`
 ---@field stay boolean
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
@@ -110,12 +110,12 @@ local function next_of(queue, group)
   end
 end
 
--- Takes the readers out of the queue that have no contender, up to the first call of another group.
+-- Returns the readers that have no contender, up to the first call of another group.
 ---@param queue zklua.LocalQueue
 ---@param group zklua.CallGroup
 ---@param is_overloaded boolean  then they overtake such calls where they may
 ---@return zklua.QueuedCall[]
-local function take_readers(queue, group, is_overloaded)
+local function waiting_readers(queue, group, is_overloaded)
   local batch, covered, room, latest = {}, group.contenders, readers.BYTES_MAX, -math.huge
   for call in queue.calls:each() do
     if call.group ~= group and is_overloaded then
@@ -126,7 +126,6 @@ local function take_readers(queue, group, is_overloaded)
       covered = covered - 1
     else
       batch[#batch + 1], room = call, room - readers.size(call.seats)
-      unlist(call)
     end
   end
   return batch
@@ -162,14 +161,15 @@ end
 ---@param is_overloaded boolean
 ---@return boolean
 local function admit_readers(queue, group, place, is_overloaded)
-  local batch = queue.refuses_batches and {} or take_readers(queue, group, is_overloaded)
+  local batch = queue.batch and {} or waiting_readers(queue, group, is_overloaded)
   if not batch[1] then
     return true
   end
+  queue.batch = "sent"
   local places, is_at_front = readers.admit(place.node, batch)
-  queue.refuses_batches = is_at_front and not places[1]
-  for i, call in ipairs(batch) do
-    deliver(call.seats.client, call, places[i])
+  queue.batch = is_at_front and not places[1] and "rejected" or nil
+  for i, admitted in ipairs(places) do
+    deliver(batch[i].seats.client, batch[i], admitted)
   end
   return is_at_front
 end
@@ -226,15 +226,19 @@ function balance(queue)
       cancel(contender)
     end
   end
-  local seen = {}
+  local seen, background = {}, 0
+  for _, group in pairs(queue.groups) do
+    background = background + group.contenders
+  end
   for call in queue.calls:each() do
-    if #queue >= queue.limit then
+    if #queue >= CONTENDERS_MAX or background >= queue.limit or queue.batch == "sent" then
       break
     end
     local group = call.group
     seen[group] = (seen[group] or 0) + 1
     if seen[group] > group.contenders then
       local contender = { seats = call.seats, group = group }
+      background = background + 1
       queue[#queue + 1], group.contenders = contender, group.contenders + 1
       contender.task = queue.connection.runtime:daemon(contend, queue, contender, group)
     end

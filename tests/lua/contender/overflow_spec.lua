@@ -155,6 +155,22 @@ describe("many calls of one client", function()
     end
   end)
 
+  it("still get turns beside candidates that have nodes, after an overload #heavy", function()
+    local ends, has_led = world.time + 12, false
+    crowd(59, 0.02, function(zk, c, i)
+      if i == 59 then
+        zk.sleep(9)
+        has_led = assert(c:election("/l"):latch(10)):release()
+      end
+      while world.time < ends + (i <= 8 and 10 or 0) do
+        local term = c:election("/l"):latch(i > 8 and 0.3 or nil)
+        assert(not term or term:with(function() zk.sleep(0.06) end))
+      end
+    end)
+    run(23)
+    assert.is_true(has_led)
+  end)
+
   it("fail at once without a connection if the client has fail_fast", function()
     hold(function(c) return c:lock("/l") end)
     local code, seconds
@@ -176,7 +192,7 @@ describe("many calls of one client", function()
 
   for name, is_reply_lost in pairs({ ["before their batch"] = false, ["while its reply is lost"] = true }) do
     it("admit no reader beside a writer if their nodes are deleted " .. name, function()
-      local release, is_writing, reads, has_hit = hold(writer), false, 0, false
+      local release, is_writing, reads, has_hit, reads_before = hold(writer), false, 0, false, nil
       local function delete_and_write()
         crowd(1, 0, function(zk, c)
           for _, child in ipairs(assert(c:children("/l"))) do
@@ -189,8 +205,10 @@ describe("many calls of one client", function()
           end))
         end)
       end
-      crowd(100, 0.001, function(zk, c, i)
-        if i == 1 then
+      crowd(101, 0.001, function(_, c, i)
+        if i == 101 then
+          return assert(writer(c):with(function() reads_before = reads end))
+        elseif i == 1 then
           local multi, net, process = c.transaction, networks.of(world), processes[#processes].name
           function c.transaction(...) -- only a batch of readers makes one
             if not has_hit then
@@ -218,6 +236,7 @@ describe("many calls of one client", function()
       release()
       run(10)
       assert.same({ true, 100, {} }, { has_hit, reads, nodes() })
+      assert.is_true(reads_before >= 100 - 32, reads_before) -- a call whose own node was deleted joins again
     end)
   end
 
