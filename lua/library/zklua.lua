@@ -3700,15 +3700,15 @@ function Held:with(options, fn) end
 ---   overtaken by them. Neither `contenders` nor `zklua locks` counts them.
 --- * As the first 32 calls finish, the client takes new positions for those in memory. A position that reaches the
 ---   front goes to the oldest call, so a call that times out or is cancelled leaves its position to the next. Until
----   then, a position shows the `id` of the call for which it was taken.
+---   then, a position shows the `id` of the call for which it was taken. It keeps that if its ACL allows no write.
 --- * A position fits only calls with the same view, options and `count`, and only readers or only writers; the `id` may
 ---   differ. Once calls give up, one can overtake an earlier call of another kind, but only if that one's `wait` ends
 ---   no later.
 --- * Readers that follow each other in memory are admitted together, and can have the same `token`.
 --- * Tries have a separate limit of 32. Further tries wait for their answers.
 ---
---- While its positions take longer than a call's `wait` to reach the front, the client takes fewer, down to 4. So the
---- calls of clients with few waiters still get turns, and a client with many gets most of the refusals.
+--- A call of a client with few waiters can find 32 positions of each overloaded client before it. It succeeds only if
+--- its `wait` is long enough for those turns.
 ---
 --- #### Sequence number overflow
 ---

@@ -28,6 +28,7 @@ local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
 local sequences = require "zklua.base.sequence"
 local siblings = require "zklua.contender.line.siblings"
+local sorted_keys = require "zklua.base.sorted_keys"
 local tries = require "zklua.contender.line.reader_tries"
 local wrong = require "zklua.base.wrong"
 local paths = require "zklua.base.path"
@@ -59,7 +60,8 @@ end
 ---@return string
 function Line:group()
   return ("%s %s %s %s %s %s %s"):format(self.path, self.kind, self.what, self._dialect,
-    table.concat(self._sees or {}, ","), self.client.keeps_parents or false, self.wait_turn ~= nil)
+    self._sees and table.concat(sorted_keys(self._excludes), ",") or "", self.client.keeps_parents or false,
+    self.wait_turn ~= nil)
 end
 
 ---@class zklua.LineOptions
@@ -154,11 +156,13 @@ function Line:join(deadline, is_try, mark, is_unlisted)
     _list = list, _crowded = proof and node.unsure, was_blocked = false }, Place)
 end
 
---- Waits for `other` first, without a listing, if that is an earlier place of the same session.
+--- Waits for `other` first, without a listing, if that is the previous place and has the same session. Candidates have
+--- no limit that keeps listings short, so for them any earlier place will do.
 ---@param other table|nil
 function Place:follow(other)
   local node = self.node
-  if other and other.node.session == node.session and other.node.czxid < node.czxid and not node.unsure then
+  if other and other.node.session == node.session and other.node.czxid < node.czxid and not node.unsure
+    and (self.sequence == other.sequence + 1 or self._line.what == "election") then
     self._near, self._first = other.node.name, other._first or other.node.name
   end
 end

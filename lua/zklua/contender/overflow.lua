@@ -5,9 +5,6 @@
 --- them. So a call that gives up leaves its position to the next. Otherwise, in an overloaded queue with equal
 --- timeouts, every contender would reach the front just as its time runs out.
 ---
---- Lasting positions could make the queue so long that no new call of another client reaches the front in time. So the
---- limit for them falls by one when a position has taken longer than its call's `wait`, and rises by one otherwise.
----
 --- Tries have a limit of their own, so that they need not wait for the contenders that stay.
 local deadlines = require "zklua.task.deadline"
 local ephemeral = require "zklua.contender.ephemeral"
@@ -17,12 +14,11 @@ local readers = require "zklua.contender.line.reader_batch"
 local tasks = require "zklua.task.task"
 
 local CONTENDERS_MAX = 32
-local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 
 ---@class zklua.LocalContender
 ---@field seats table  as of seat.lua
 ---@field place table|nil  set by seat.lua
----@field ahead zklua.LocalContender|nil  of a candidate beyond the limit: the previous one
+---@field ahead zklua.LocalContender|nil  the previous one, if it blocks this one; see `Place:follow`
 ---@field group zklua.CallGroup|nil  of one in the background, until it is at the front or cancelled
 ---@field task zklua.Task|nil
 
@@ -35,7 +31,6 @@ local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 ---@field group zklua.CallGroup
 ---@field number integer  in order of arrival
 ---@field deadline number  math.huge: none
----@field wait number  seconds from its arrival until then
 ---@field answer zklua.Flag  its reason is { place, message, code }; an empty one means that it has given up
 ---@field unlist function|nil  while it is among the `calls` of its queue
 
@@ -46,7 +41,6 @@ local CONTENDERS_MIN = 4 -- enough to keep the lock busy
 ---@field calls table  of base/handlers.lua; this and the following fields are set once a call waits in memory
 ---@field groups table<string, zklua.CallGroup>
 ---@field arrivals integer
----@field limit integer  of the background contenders
 ---@field refusals integer|nil  how often the oldest call has timed out
 ---@field batch "sent"|"rejected"|nil  of readers; after a rejection, each reader needs a contender
 ---@field stand function  as of `M.stand`
@@ -180,17 +174,14 @@ end
 local function contend(queue, contender, group)
   local seats, arrivals, refusals = contender.seats, queue.arrivals, queue.refusals
   local client = seats.client ---@type zklua.Client
-  local began = client.runtime:now()
   local place, message, code = queue.stand(client, seats, client:never(), client:never(), queue.stay, contender)
   contender.task = nil
   if contender.group and place and seats.kind == "read"
     and not admit_readers(queue, group, place, queue.refusals ~= refusals) then
     discard(client, place)
   elseif place then
-    local call = next_of(queue, group)
-    local step = call and queue.stay and client.runtime:now() - began > call.wait and -1 or 1
-    queue.limit, place.id = math.max(CONTENDERS_MIN, math.min(CONTENDERS_MAX, queue.limit + step)), seats.id
-    deliver(client, call, place)
+    place.id = seats.id
+    deliver(client, next_of(queue, group), place)
   elseif contender.group then
     for call in queue.calls:each() do -- a later call needs a later answer, and LIMIT may be due to a long id
       if call.group == group and call.number <= arrivals and (code ~= "LIMIT" or call.seats.id == seats.id) then
@@ -210,9 +201,32 @@ local function cancel(contender)
   contender.task:cancel()
 end
 
--- Cancels the contenders that no call can use, and starts one for each of the oldest calls that have none.
+-- Starts a contender for each of the oldest calls that have none, while there is room.
+---@param queue zklua.LocalQueue
+local function fill(queue)
+  local room, seen = queue.batch == "sent" and 0 or CONTENDERS_MAX - #queue, {}
+  local calls = queue.calls:first(room > 0 and CONTENDERS_MAX or 0) ---@type zklua.QueuedCall[]
+  for i = 1, #calls do
+    local group = calls[i].group
+    local count = (seen[group] or 0) + 1
+    seen[group] = count
+    if count > group.contenders and room > 0 then
+      local seats, last = calls[i].seats, queue[#queue]
+      local is_behind = last and last.group == group and queue.stay and seats.kind and seats.kind ~= "read"
+      local contender = { seats = seats, group = group, ahead = is_behind and last or nil }
+      queue[#queue + 1], group.contenders, room = contender, count, room - 1
+      contender.task = queue.connection.runtime:daemon(contend, queue, contender, group)
+    end
+  end
+end
+
+-- Cancels the contenders that no call can use, and fills the queue again.
 function balance(queue)
-  for i = #queue, 1, -1 do
+  local has_surplus = false
+  for _, group in pairs(queue.groups) do
+    has_surplus = has_surplus or group.contenders > group.calls
+  end
+  for i = has_surplus and #queue or 0, 1, -1 do
     local group = queue[i].task and queue[i].group
     if group and group.contenders > group.calls then
       cancel(queue[i])
@@ -226,23 +240,7 @@ function balance(queue)
       cancel(contender)
     end
   end
-  local seen, background = {}, 0
-  for _, group in pairs(queue.groups) do
-    background = background + group.contenders
-  end
-  for call in queue.calls:each() do
-    if #queue >= CONTENDERS_MAX or background >= queue.limit or queue.batch == "sent" then
-      break
-    end
-    local group = call.group
-    seen[group] = (seen[group] or 0) + 1
-    if seen[group] > group.contenders then
-      local contender = { seats = call.seats, group = group }
-      background = background + 1
-      queue[#queue + 1], group.contenders = contender, group.contenders + 1
-      contender.task = queue.connection.runtime:daemon(contend, queue, contender, group)
-    end
-  end
+  fill(queue)
 end
 
 ---@param queue zklua.LocalQueue
@@ -321,8 +319,8 @@ local function wait_in_memory(queue, seats, deadline, answered, stay)
   queue.groups[name], queue.arrivals, group.calls = group, queue.arrivals + 1, group.calls + 1
   local call = { seats = seats, group = group, number = queue.arrivals, answer = flags.new(runtime),
     deadline = deadline - start < deadlines.FOREVER / 2 and deadline or math.huge }
-  call.wait, call.unlist = call.deadline - start, queue.calls:add(call)
-  balance(queue)
+  call.unlist = queue.calls:add(call)
+  fill(queue)
   local off = runtime:if_gone(give_up, queue, call)
   local is_answered, message, code = call.answer:wait((queue.stay and deadline or answered) - start)
   if off then
@@ -370,7 +368,6 @@ function M.stand(stand, client, seats, deadline, answered, stay)
     if seats.what ~= "election" or left < deadlines.FOREVER / 2 and seats.id == client.id and not seats.priority then
       if not queue.calls then
         queue.calls, queue.groups, queue.arrivals, queue.stand, queue.stay = handlers.new(), {}, 0, stand, stays
-        queue.limit = CONTENDERS_MAX
       end
       return wait_in_memory(queue, seats, deadline, answered, stay)
     end

@@ -7,6 +7,7 @@ local RECIPES = {
   semaphore = function(c) return c:semaphore("/l", { permits = 2 }) end,
   rwlock = function(c, i) return i % 6 == 0 and c:rwlock("/l"):write() or c:rwlock("/l"):read() end,
   ["lock with an id for each call"] = function(c, i) return c:lock("/l", { id = "task " .. i }) end,
+  ["lock that sees a custom prefix"] = function(c) return c:lock("/l", { sees = { { prefix = "sub" } } }) end,
   multilock = function(c) return c:multilock({ "/l", "/m" }) end,
   election = function(c)
     return { with = function(_, wait, fn)
@@ -108,25 +109,6 @@ describe("many calls of one client", function()
     end
   end
 
-  it("leave room for the calls of another client under overload #heavy", function()
-    local ends, served = world.time + 30, 0
-    for _ = 1, 3 do
-      crowd(60, 0.01, function(zk, c)
-        while world.time < ends do
-          c:lock("/l"):with(1, function() zk.sleep(0.03) end)
-        end
-      end)
-    end
-    run(10)
-    crowd(1, 0, function(_, c)
-      while world.time < ends - 2 do
-        c:lock("/l"):with(1, function() served = served + 1 end)
-      end
-    end)
-    run(22)
-    assert.is_true(served >= 5, served)
-  end)
-
   it("keep their share of the turns, and their order, after an impatient call", function()
     local turns, order, ends = { 0, 0 }, {}, world.time + 12
     for session = 1, 2 do
@@ -169,6 +151,14 @@ describe("many calls of one client", function()
     end)
     run(23)
     assert.is_true(has_led)
+  end)
+
+  it("need one listing for a turn while no other client waits", function()
+    local turns = 0
+    crowd(200, 0, function(_, c) assert(c:lock("/l"):with(function() turns = turns + 1 end)) end)
+    run(5)
+    assert.equal(200, turns)
+    assert.is_true(listings() < 200 + 3 * 32, listings())
   end)
 
   it("fail at once without a connection if the client has fail_fast", function()
