@@ -397,7 +397,7 @@ function Discovery:report() end
 --- If nginx refuses or drops a timer, zklua tries to start it again every 0.25 s. Until it runs, calls that need a new
 --- connection can time out. The locks of ended requests are still released.
 ---
---- A lock with more waiters than it can serve keeps its throughput, with any number of workers: see "Many requests for
+--- A lock with more waiters than it can serve keeps changing hands, with any number of workers: see "Many requests for
 --- one lock" in docs/developing/openresty.md.
 ---
 --- ### Memory limits of a worker
