@@ -62,7 +62,8 @@ function Client:read_parts(list, options, per_node, last_code) end
 
 ---@param list string[][]
 ---@param deadline number
----@return fun(): zklua.ReadResult[]|nil, string|nil
+---@return (fun(): zklua.ReadResult[]|nil, string|nil) await
+---@return table|nil request
 function Client:begin_reads(list, deadline) end
 
 ---@param parent string
@@ -355,8 +356,9 @@ function Session:await(task, xid, refusal, watcher) end
 
 ---@param task zklua.Task
 ---@param xid integer
+---@param next table|nil
 ---@return { xid: integer } reply  for `settle`
-function Session:begin(task, xid) end
+function Session:begin(task, xid, next) end
 
 ---@param task zklua.Task
 ---@param reply table

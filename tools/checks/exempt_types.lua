@@ -106,7 +106,7 @@
 ---@field operations table[]
 ---@field paths string[]
 ---@field without_stats fun(self: zklua.Transaction): zklua.Transaction
----@field on_submit fun(self: zklua.Transaction, fn: fun()): zklua.Transaction
+---@field on_submit fun(self: zklua.Transaction, fn: (fun(): table?)): zklua.Transaction
 
 ---@class zklua.Lock
 ---@field _client zklua.Client

@@ -14,7 +14,7 @@ local PLAIN_SEQUENTIAL = { [2] = true, [3] = true }
 ---@class zklua.Operations
 ---@field [integer] table
 ---@field omits_stats boolean|nil  the caller does not use the stats of new nodes
----@field on_submit fun()|nil
+---@field on_submit (fun(): table|nil)|nil
 
 -- Returns the index of the create whose node is to be read for the transaction's time: if possible one with the
 -- client's default ACL, since another may forbid the read, and then one whose path is known. Returns nil if a result
@@ -86,10 +86,13 @@ function multi.send(session, task, operations, deadline, fail_fast, resolves_los
   if index and PLAIN[operations[index][5] or 0] then -- pipelined, so it costs no round trip
     pending = create_stat.begin_read(session, task, operations[index][2], deadline, fail_fast)
   end
-  if operations.on_submit then
-    operations.on_submit()
+  local last = operations.on_submit and operations.on_submit()
+  local code, results, failed_at
+  if last then
+    code, results, failed_at = session:settle(task, session:begin(task, xid, last), xid)
+  else
+    code, results, failed_at = session:await(task, xid)
   end
-  local code, results, failed_at = session:await(task, xid)
   if not code and not failed_at and not are_results_of(operations, results) then
     code, results = "MARSHALLINGERROR", nil
   end

@@ -230,7 +230,8 @@ function M.attach(Client)
   --- failure, that returns nil and a code for `read_parts`.
   ---@param list { [1]: "get", [2]: string }[]  not empty
   ---@param deadline number
-  ---@return fun(): table[]|nil, string|nil
+  ---@return (fun(): table[]|nil, string|nil) await
+  ---@return table|nil request  as from `Session:begin`
   function Client:begin_reads(list, deadline)
     local session, task = self.connection.session, self.runtime:current()
     local xid = session.core:multi_read(self.prefix and check_reads(self, list) or list, deadline, false)
@@ -240,7 +241,7 @@ function M.attach(Client)
         local code, results = session:settle(task, reply, xid)
         return not code and session.alive and results or nil, code
       end
-    end
+    end, reply
   end
 
   --- Lists the children of several nodes, in one request if the server allows it, else in the order given. Each result

@@ -101,8 +101,9 @@ function Transaction:without_stats()
 end
 
 --- For the library's own transactions: `fn` is called when the commit has been submitted, and must not wait. The server
---- handles the requests that it submits after the transaction, and in the same round trip.
----@param fn fun()
+--- handles the requests that it submits after the transaction, and in the same round trip. If it returns the last of
+--- them, as from `Session:begin`, the commit also waits for that reply.
+---@param fn fun(): table|nil
 ---@return zklua.Transaction
 function Transaction:on_submit(fn)
   self.operations.on_submit = fn

@@ -34,7 +34,9 @@ local Later = {}
 Later.__index = Later
 
 function Later:set()
-  self.task.wake:set()
+  if not (self.next and self.next.code == PENDING) then
+    self.task.wake:set()
+  end
 end
 
 --- Why an ended session answers nothing any more.
@@ -136,9 +138,10 @@ function Session:await(task, xid, refusal, watcher)
 end
 
 --- A request whose reply `task` will want after that of another: what `settle` waits for.
-function Session:begin(task, xid)
+---@param next table|nil  the result for a later request; the task is woken once, when both replies have arrived
+function Session:begin(task, xid, next)
   local later = setmetatable(
-    { task = task, code = PENDING, a = nil, b = nil, session = self, xid = xid }, Later)
+    { task = task, code = PENDING, a = nil, b = nil, session = self, xid = xid, next = next }, Later)
   self.pending[xid] = later
   self.driver:poke()
   return later

@@ -116,7 +116,7 @@ end
 --- waits for the results.
 ---@private
 ---@param claims zklua.Ephemeral[]
----@return zklua.ClaimReading
+---@return zklua.ClaimReading, table|nil request
 function Claims:read(claims)
   local client, place, reads, limit = self.client, self.place, {}, { deadline = self.client:never(), fail_fast = false }
   for i, claim in ipairs(claims) do
@@ -127,7 +127,7 @@ function Claims:read(claims)
     reads[3 * i] = { "get", paths.child(place.tries, claim.name) }
   end
   reads[#reads + 1] = { "get", place.ids }
-  local reply = client:begin_reads(reads, limit.deadline)
+  local reply, request = client:begin_reads(reads, limit.deadline)
   return function()
     local results, code = reply()
     if results then
@@ -135,7 +135,7 @@ function Claims:read(claims)
     end
     return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads, limit,
       true, code)
-  end
+  end, request
 end
 
 --- Claims all of `names` or none, and deletes the consumer's ticket, in one transaction.
@@ -164,7 +164,11 @@ function Claims:make(names, consumer_ids, ticket, is_assigned)
   end
   local reading, index
   if is_assigned or not self.has_failed then
-    transaction:on_submit(function() reading = self:read(claims) end)
+    transaction:on_submit(function()
+      local request
+      reading, request = self:read(claims)
+      return request
+    end)
   end
   message, code, index = select(2, transaction:commit({ deadline = client:never(), repeatable = by_caller }))
   local failed, outcome = transaction.paths[index], { claims = code and {} or claims, reading = not code and reading }
