@@ -227,7 +227,7 @@ describe("a request in nginx #once", function()
       requests[i] = server:request("/line")
       requests[i]:says("waits")
     end
-    while #lock:contenders() < 101 do
+    while #lock:contenders() < 1 + 32 do -- the others wait in memory
       zk.sleep(0.01)
     end
     for _, request in ipairs(requests) do
