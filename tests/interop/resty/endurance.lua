@@ -21,7 +21,8 @@ local LOCATIONS = {
   lock = [[ assert(zk.client():lock("/locks/" .. ngx.var.connection % 50):with(10, function() ngx.say(1) end)) ]],
   calls = [[ for _ = 1, 100 do assert(zk.client():get("/flags/a")) end ngx.say(1) ]],
   all = ([[ for i = 1, %d do assert(zk.ensemble("e" .. i).client():get("/flags/a")) end ngx.say(1) ]]):format(SESSIONS),
-  memory = [[ jit.flush() collectgarbage() collectgarbage() ngx.say(collectgarbage("count")) ]],
+  memory = [[ ngx.sleep(0.12) -- ended requests are found within two looks of scheduler/ngx_visitors.lua
+    jit.flush() collectgarbage() collectgarbage() ngx.say(collectgarbage("count")) ]],
 }
 
 ---@class tests.Endurance
@@ -45,12 +46,16 @@ end
 --- So many requests, a quarter of which makes 100 calls each; and how much the memory has grown, in kB, since the
 --- first tenth of them.
 function Endurance:requests(count)
-  return under_load(self, { "/cached", "/get", "/lock", "/calls" }, function(requests)
-    requests:more(count / 10)
-    local before = memory(self)
-    requests:more(count)
-    return { lua_kb = memory(self) - before }
-  end)
+  local function run(number) -- it measures at rest, since the requests in flight hold a varying amount
+    local figures = under_load(self, { "/cached", "/get", "/lock", "/calls" }, function(requests)
+      requests:more(number)
+      return {}
+    end)
+    return figures.failures, memory(self)
+  end
+  local failures, before = run(count / 10)
+  local later, after = run(count)
+  return { failures = table.move(later, 1, #later, #failures + 1, failures), lua_kb = after - before }
 end
 
 --- So many losses of the connections that all sessions have.
