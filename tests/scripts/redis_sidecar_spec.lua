@@ -66,7 +66,9 @@ describe(SCRIPT .. " #once", function()
   end
 
   local function says(server, pattern)
-    probe_until(function() return (server.sidecar.stdout .. server.sidecar.stderr):find(pattern) end, pattern)
+    local function output() return server.sidecar.stdout .. server.sidecar.stderr end
+    local ok, failure = pcall(probe_until, function() return output():find(pattern) end, pattern)
+    assert(ok, ("%s\nthe sidecar's output: %s"):format(failure, output()))
   end
 
   local function both_are_candidates()
@@ -279,6 +281,7 @@ describe(SCRIPT .. " #once", function()
     b:restart()
     a:kill()
     a:start()
+    command(a, "REPLICAOF 127.0.0.1 " .. b.port) -- or its own PSYNC could reach it as a primary, and start an offset
     command(a, "REPLICAOF NO ONE")
     command(a, "MSET key newer probe 1")
     command(a, "SAVE")
