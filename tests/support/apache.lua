@@ -8,6 +8,7 @@ local files = require("support.file")
 local java = require("support.java")
 local uv = require("luv")
 local ports = require("support.ports")
+local proc = require("support.proc")
 
 local apache = { NAME = "an Apache server" }
 
@@ -250,11 +251,10 @@ local function states(self)
   return table.concat(list), names
 end
 
---- Whether the Java process runs (a stopped one does). One thread may wait for the disk, and hold
---- what is open, after the first is gone.
+--- Whether the server's process has yet to end. A stopped one is alive.
 ---@return boolean
 function Server:alive()
-  return states(self):find("[^ZX]") ~= nil
+  return self.pid ~= nil and proc.lives(self.pid)
 end
 
 --- What the server at `self.port` answers to `word`, or nil when it does not answer.

@@ -2,6 +2,7 @@
 local assert = require("luassert")
 local busted = require("busted")
 local child = require("support.child")
+local proc = require("support.proc")
 local program = require("support.program")
 local uv = require("luv")
 local zk = require("zklua")
@@ -42,15 +43,6 @@ local PRELUDE = [[
   end
 ]]
 
-local function proc(pid, name)
-  local opened = io.open(("/proc/%d/%s"):format(pid, name))
-  local text = opened and opened:read("*a")
-  if opened then
-    opened:close()
-  end
-  return text or ""
-end
-
 local function descriptors(pid)
   local count = 0
   for _ in uv.fs_scandir_next, assert(uv.fs_scandir(("/proc/%d/fd"):format(pid))) do
@@ -62,7 +54,7 @@ end
 local function living(pids)
   local list = {}
   for _, pid in ipairs(pids) do
-    list[#list + 1] = proc(pid, "stat"):find("%) [^ZX]") and pid or nil
+    list[#list + 1] = proc.lives(pid) and pid or nil
   end
   return list
 end
@@ -146,7 +138,6 @@ return {
   eventually = eventually,
   living = living,
   prepare = prepare,
-  proc = proc,
   returns = returns,
   sh = sh,
   start = start,

@@ -1,4 +1,5 @@
 --- A directory for `local:` of its own, and what is known of the helper that serves it.
+local proc = require("support.proc")
 local program = require("support.program")
 local uv = require("luv")
 
@@ -32,12 +33,10 @@ end
 --- Whether the last helper lives: it is one of ours by the command that it runs.
 function Place:alive()
   local _, pid = self:holder()
-  local command = pid and read_file(("/proc/%d/cmdline"):format(pid)) or ""
-  if not command:find("\0--local\0" .. self.directory .. "\0", 1, true) then
-    return false
+  if pid and proc.read(pid, "cmdline"):find("\0--local\0" .. self.directory .. "\0", 1, true) then
+    self._helper = pid -- kept, because a process loses its command line before it closes its files
   end
-  local state = read_file(("/proc/%d/stat"):format(pid)):match(".*%) (%a)")
-  return state ~= nil and state ~= "Z" and state ~= "X"
+  return pid ~= nil and pid == self._helper and proc.lives(pid)
 end
 
 function Place:log()

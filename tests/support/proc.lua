@@ -18,10 +18,12 @@ function M.state(pid)
   return M.read(pid, "stat"):match(".*%) (%a)")
 end
 
---- Whether the process exists, and is not a zombie.
+--- Whether any thread of the process has yet to end. Until then, it keeps its files, locks and ports, even if the main
+--- thread is a zombie. This reads the thread count, because a listing of /proc/PID/task skips threads while others end.
 ---@return boolean
 function M.lives(pid)
-  return not (M.state(pid) or "X"):find("[ZX]")
+  local state, threads = M.read(pid, "status"):match("\nState:%s+(%a).*\nThreads:%s+(%d+)")
+  return state ~= nil and (not state:find("[ZX]") or tonumber(threads) > 1)
 end
 
 ---@return integer[]  the children of its main thread
