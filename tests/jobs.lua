@@ -328,6 +328,7 @@ local FILES = {
   { "support", "raw", "core apache" },
   { "support", "apache", "apache" },
   { "support", "browser", "web" },
+  { "support", "proc", "system" },
   { "tools", "*", "tools" },
   { "tools", "configuration declared_classes jobs", "consistency" },
   { "tools", "reference", "consistency", "static" },
