@@ -61,7 +61,7 @@ end
 function Supply:update(wanted, as_of)
   local view, tickets = self.view, self.tickets
   view:follow()
-  local draws = not tickets.count and self.client.runtime:now() < self.contended_until and view:free(2)[2]
+  local draws = not tickets.count and self:is_contended() and view:free(2)[2]
   if not draws and (view.feed or not view:is_outdated(as_of) and view:free(1)[1]) then
     return false
   end
@@ -79,11 +79,10 @@ function Supply:update(wanted, as_of)
   return has_listed, why or message, failure or code
 end
 
---- Whether `update` is due to send a request.
+--- Whether it has met a rival within the lifetime of a ticket.
 ---@return boolean
-function Supply:needs_update()
-  local now = self.client.runtime:now()
-  return now < self.contended_until or self.view:is_outdated(now)
+function Supply:is_contended()
+  return self.client.runtime:now() < self.contended_until
 end
 
 --- Chooses at most `wanted` items. nil: the consumer has to wait. An empty list: it has to update the view again.

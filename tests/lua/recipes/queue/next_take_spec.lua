@@ -79,6 +79,31 @@ describe("a queue worker with a backlog", function()
     end)
   end)
 
+  it("draws no ticket during an acknowledgement while it has rivals", function()
+    faults.play(function(zk, server)
+      local early, late = 0, 0
+      fill(assert(zk.connect()):queue("/q"), 200)
+      networks.of(server.world):slow("client", TRIP / 2)
+      assert(zk.group(function(group)
+        for _ = 1, 4 do
+          local queue = assert(zk.connect()):queue("/q")
+          group:spawn(queue.each, queue, function(item)
+            local is_counted = tonumber(item.data) > 20 and tonumber(item.data) < 180
+            zk.spawn(function()
+              assert(zk.sleep(TRIP * 3 / 2) and not item._is_removed) -- the acknowledgement's commit is under way
+              if is_counted and queue._consumer.supply.tickets.node then
+                early = early + 1
+              elseif is_counted then
+                late = late + 1
+              end
+            end)
+          end, { wait = 1 })
+        end
+      end))
+      assert.same({ 0, 159 }, { early, late })
+    end)
+  end)
+
   -- Runs `play(zk, c, queue, disturb)` once for each of the worker's first writes. `disturb(fn)` calls fn(link) there.
   local function at_each_write(play)
     for nth = 1, 16 do
