@@ -5087,10 +5087,10 @@ function Item:with(...) end
 ---
 --- #### Claiming the next item
 ---
---- With a backlog and no competition from other clients, a task claims its next item together with an acknowledgement.
---- Both then share a round trip, and on `zklua server` an fsync. So the task can have two items leased for a moment. It
---- calls `fn` again only when the server has confirmed the acknowledgement. A worker that stops meanwhile requeues that
---- next item in its position, and no attempt counts.
+--- With a backlog, a task claims its next item together with an acknowledgement, unless about 32 or more tasks of
+--- several clients compete. Both then share a round trip, and on `zklua server` an fsync. So the task can have two
+--- items leased for a moment. It calls `fn` again only when the server has confirmed the acknowledgement. A worker that
+--- stops meanwhile requeues that next item in its position, and no attempt counts.
 ---
 --- #### Stopping a worker
 ---

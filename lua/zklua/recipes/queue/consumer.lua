@@ -360,18 +360,19 @@ end
 
 --- Begins a task's next take just before a request of its acknowledgement, so that both share that round trip: the
 --- read with an update of the view, if one is due, and the commit with the claim. Without a known backlog that would
---- only add requests, and among rivals an early ticket would lengthen everyone's listings. The task must pass the
+--- only add requests, and in a large fleet an early ticket would lengthen everyone's listings. The task must pass the
 --- result to `take`, `cancel` or `abandon`.
 ---@param id string
 ---@param closed zklua.Flag
 ---@param is_commit boolean
 ---@return zklua.QueueTake|nil
 function Consumer:reserve(id, closed, is_commit)
-  local view, now = self.supply.view, self.client.runtime:now()
-  if M.running(self.client, self.key) ~= self or self.supply:is_contended() or not view:has_backlog() then
+  if M.running(self.client, self.key) ~= self or not self.supply.view:has_backlog()
+    or self.supply:is_in_large_fleet() then
+    self.current_at = nil
     return nil
-  elseif not (is_commit or view:is_outdated(now)) then
-    self.current_at = now
+  elseif not (is_commit or self.supply:needs_update()) then
+    self.current_at = self.client.runtime:now()
     return nil
   end
   self.as_of = is_commit and self.current_at or nil -- an update with the commit would delay the claim

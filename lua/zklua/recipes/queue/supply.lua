@@ -15,6 +15,7 @@ local CHECK = 1.5 -- seconds; with PATIENCE, the delay that any number of stoppe
 local PATIENCE, PATIENCE_EACH = 0.25, 0.025 -- seconds for which an item is left to others; for each position in line
 local FRONT = 2 -- idle consumers that always watch the queue
 local ALERT = 8 -- idle consumers that process each event at once; the others collect them for CHECK seconds
+local FLEET_SMALL = 32 -- claims and tickets up to which a consumer may draw its ticket early
 local SURGE = 4 -- free items, beyond those of the consumers ahead, for which an idle one leaves the line
 
 ---@class zklua.QueueSupply
@@ -61,7 +62,7 @@ end
 function Supply:update(wanted, as_of)
   local view, tickets = self.view, self.tickets
   view:follow()
-  local draws = not tickets.count and self:is_contended() and view:free(2)[2]
+  local draws = not tickets.count and self.client.runtime:now() < self.contended_until and view:free(2)[2]
   if not draws and (view.feed or not view:is_outdated(as_of) and view:free(1)[1]) then
     return false
   end
@@ -79,10 +80,17 @@ function Supply:update(wanted, as_of)
   return has_listed, why or message, failure or code
 end
 
---- Whether it has met a rival within the lifetime of a ticket.
+--- Whether it has rivals, and there are more than FLEET_SMALL claims and tickets.
 ---@return boolean
-function Supply:is_contended()
-  return self.client.runtime:now() < self.contended_until
+function Supply:is_in_large_fleet()
+  return self.view.active > FLEET_SMALL and self.client.runtime:now() < self.contended_until
+end
+
+--- Whether `update` is due to send a request.
+---@return boolean
+function Supply:needs_update()
+  local now = self.client.runtime:now()
+  return now < self.contended_until or self.view:is_outdated(now)
 end
 
 --- Chooses at most `wanted` items. nil: the consumer has to wait. An empty list: it has to update the view again.

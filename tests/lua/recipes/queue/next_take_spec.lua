@@ -79,28 +79,72 @@ describe("a queue worker with a backlog", function()
     end)
   end)
 
-  it("draws no ticket during an acknowledgement while it has rivals", function()
+  -- Returns the share of a fleet's acknowledgements during which a take waits: while all of `count` workers run, and
+  -- after all but one have stopped.
+  local function early_takes(count, tasks, job)
+    local shares
     faults.play(function(zk, server)
-      local early, late = 0, 0
-      fill(assert(zk.connect()):queue("/q"), 200)
+      local phase, early, all, queues = nil, { 0, 0 }, { 0, 0 }, {}
+      fill(assert(zk.connect()):queue("/q"), 1500)
       networks.of(server.world):slow("client", TRIP / 2)
-      assert(zk.group(function(group)
-        for _ = 1, 4 do
-          local queue = assert(zk.connect()):queue("/q")
-          group:spawn(queue.each, queue, function(item)
-            local is_counted = tonumber(item.data) > 20 and tonumber(item.data) < 180
-            zk.spawn(function()
-              assert(zk.sleep(TRIP * 3 / 2) and not item._is_removed) -- the acknowledgement's commit is under way
-              if is_counted and queue._consumer.supply.tickets.node then
-                early = early + 1
-              elseif is_counted then
-                late = late + 1
-              end
-            end)
-          end, { wait = 1 })
+      local function observe(queue, item)
+        assert(zk.sleep(TRIP * 3 / 2)) -- the acknowledgement's commit is under way
+        if phase and not item._is_removed then
+          all[phase], early[phase] = all[phase] + 1, early[phase] + (queue._consumer.waiting:empty() and 0 or 1)
+        end
+      end
+      for i = 1, count do
+        queues[i] = assert(zk.connect()):queue("/q")
+      end
+      for _, queue in ipairs(queues) do
+        zk.spawn(queue.each, queue, function(item)
+          assert(zk.sleep(job))
+          zk.spawn(observe, queue, item)
+        end, { tasks = tasks })
+      end
+      for number = 1, 2 do
+        assert(zk.sleep(5))
+        phase = number
+        assert(zk.sleep(2))
+        phase = nil
+        for i = count, 3 - number, -1 do
+          queues[i]:close()
+        end
+      end
+      shares = { early[1] / all[1], early[2] / all[2] }
+    end)
+    return shares
+  end
+
+  it("begins its next take early among a few rivals, or alone with many tasks, but not in a large fleet", function()
+    assert.same({ 1, 1 }, early_takes(4, 1, 0))
+    assert.same({ 1, 1 }, early_takes(1, 50, 0.5))
+    local shares = early_takes(50, 1, 0.5)
+    assert.is_true(shares[1] < 0.2, shares[1]) -- a worker that has seen no ticket for a second acts as if alone
+    assert.equal(1, shares[2])
+  end)
+
+  it("takes an urgent item next if the competition of a large fleet ends during an acknowledgement", function()
+    faults.play(function(zk, server)
+      local queue, other, runs = assert(zk.connect()):queue("/q"), assert(zk.connect()):queue("/q"), {}
+      local ends_at
+      fill(other, 100)
+      networks.of(server.world):slow("client", 0.005) -- so that its view outlasts a job
+      assert(queue:each(function(item)
+        runs[#runs + 1] = ends_at and item.data or nil
+        local supply = queue._consumer.supply
+        if item.data == "3" then
+          zk.spawn(other.each, other, function() zk.sleep(60) end, { tasks = 40 })
+        elseif item.data == "60" then -- the rival has taken its 40 items
+          assert.is_true(supply:is_in_large_fleet())
+          ends_at = supply.contended_until
+          assert(other:put("urgent", { priority = 0 }))
+          assert(zk.sleep(ends_at - 0.005 - zk.now()))
+        elseif ends_at then
+          queue:close()
         end
       end))
-      assert.same({ 0, 159 }, { early, late })
+      assert.same({ "urgent" }, runs)
     end)
   end)
 
