@@ -46,7 +46,7 @@ local function fill(address, nodes)
 end
 
 local function admin_port(server)
-  return tonumber(server:log():match("admin HTTP server listening at [%d.]+:(%d+)"))
+  return tonumber(server:logs("admin HTTP server listening at [%d.]+:(%d+)"))
 end
 
 local function curl(port, path, ...)

@@ -8,7 +8,7 @@ describe("jute.maxbuffer in zoo.cfg #once", function()
     local ensemble = apache.ensemble(2, { ours = { [2] = true }, config = { ["jute.maxbuffer"] = 4194304 } })
     finally(function() ensemble:stop() end)
     local theirs, ours = ensemble.servers[1], ensemble.servers[2]
-    assert.matches("Start any Apache member with -Djute.maxbuffer=4194304", ours:log(), 1, true)
+    assert.equal("4194304", ours:logs("Start any Apache member with %-Djute%.maxbuffer=(%d+)"))
     assert.matches("zk_jute_maxbuffer\t4194304\n", ours:four_letter("mntr"), 1, true)
     patience.despite_pauses(function()
       local said = program.run({ program.zklua(), "doctor", "--json", "-q", ensemble.connect_string }).stdout

@@ -98,6 +98,11 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
     return last
   end
 
+  local function assert_synced_by(expected)
+    apache.wait_for(30, function() return way() == expected end)
+    assert.equal(expected, way())
+  end
+
   -- All have the same nodes, with the same numbers.
   local function agree()
     assert(ensemble:wait_leader(PATIENCE, true), ensemble:describe())
@@ -137,7 +142,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
         assert(raw.create(leader, root .. "/meanwhile"))
         other:restart()
         assert.truthy(agree():find("meanwhile", 1, true))
-        assert.equal("DIFF", way())
+        assert_synced_by("DIFF")
       end)
 
       it("after days the tree is sent", function()
@@ -145,7 +150,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
         run(leader, (case.days):format(root))
         other:restart()
         assert.truthy(agree():find("old %d+ " .. case.size))
-        assert.equal("SNAP", way())
+        assert_synced_by("SNAP")
       end)
 
       it("what only a dead leader has written is cut off there", function()
@@ -179,7 +184,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
         leader:restart() -- before anybody writes: Apache's would then send the tree
         assert(raw.create(ensemble:leader(), root .. "/later"))
         assert.equal("later", agree():match("^%S+"))
-        assert.equal("TRUNC", way())
+        assert_synced_by("TRUNC")
       end)
     end)
   end

@@ -33,6 +33,11 @@ describe("an observer of Apache's #slow #once", function()
     return last
   end
 
+  local function assert_synced_by(expected)
+    apache.wait_for(30, function() return way() == expected end)
+    assert.equal(expected, way())
+  end
+
   local function connect(server)
     return assert(zk.connect(server.connect_string, { session_timeout = 10 }))
   end
@@ -82,7 +87,7 @@ describe("an observer of Apache's #slow #once", function()
     observer:kill()
     write(voters[1], path, 100)
     observer:restart()
-    assert.equal("DIFF", way())
+    assert_synced_by("DIFF")
     assert_same(path)
   end)
 
@@ -134,7 +139,7 @@ describe("an observer of Apache's #slow #once", function()
       going = false
     end))
     c:close()
-    assert.equal("SNAP", way())
+    assert_synced_by("SNAP")
     write(observer, path, 128) -- there is a digest of the whole tree behind every 128th transaction
     local theirs, last, digest = digests(voters[1]), 0, nil
     for zxid, own in pairs(digests(observer)) do
@@ -191,7 +196,7 @@ describe("an observer of Apache's #slow #once", function()
     observer:kill()
     each("rm -r data/version-2 && mv kept data/version-2")
     observer:restart()
-    assert.equal("TRUNC", way())
+    assert_synced_by("TRUNC")
     assert_same(path)
   end)
 end)

@@ -298,6 +298,16 @@ function Server:log()
   return read_file(self.dir .. "/log") or ""
 end
 
+--- Waits until the log matches `pattern`, and returns the captures. A server can reply before its line is in the file.
+---@param pattern string
+---@return string ...
+function Server:logs(pattern)
+  if not apache.wait_for(PATIENCE, function() return self:log():find(pattern) end) then
+    error(("the server log does not match %q:\n%s"):format(pattern, self:log()), 2)
+  end
+  return self:log():match(pattern)
+end
+
 --- Waits until the server serves; false when it ended or did not within the time.
 ---@param timeout number|nil
 ---@return boolean

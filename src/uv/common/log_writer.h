@@ -1,7 +1,7 @@
 /* A thread that writes the server log when that is a regular file, whose disk may hang.
  *
- * The caller waits briefly for its line, so on a working disk the line is in the file when the call
- * returns. Lines that the disk does not take are queued, up to a limit. There is one per process. */
+ * With `waits`, the caller waits up to ZKL_LOG_WAIT_MS for its line to reach the file. Lines that
+ * the disk does not take are queued, up to a limit. There is one writer per process. */
 #ifndef ZKLUA_UV_LOG_WRITER_H
 #define ZKLUA_UV_LOG_WRITER_H
 

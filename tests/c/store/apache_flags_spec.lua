@@ -72,7 +72,7 @@ for _, build in ipairs(java.BUILDS) do
       assert(os.remove(data .. "/version-2/log.1"))
       hand_over(theirs, ours)
       assert.are.equal(expected, zklua("-s", ours.connect_string, "dump", "/"))
-      assert.matches("TTL nodes, but extendedTypesEnabled is not set", ours:log())
+      ours:logs("TTL nodes, but extendedTypesEnabled is not set")
       assert.matches('"ttl":' .. DAY, zklua("show", "/in-snapshot/ttl", "--at", "now", "--data", data, "--json"))
       zklua("-s", ours.connect_string, "create", "/in-log/ttl/child")
       expected = zklua("-s", ours.connect_string, "dump", "/")

@@ -67,7 +67,7 @@ describe("a page that is open #once", function()
     local server = ends(zkserver.start())
     local visitor = ends(visitors.start({ "-s", server.connect_string }))
     ends(visitor:live("view=node&path=/")):event("look")
-    assert.matches("timeout 10000 ms", server:log(), 1, true)
+    assert.equal("10000", server:logs("opened by %S+, timeout (%d+) ms"))
   end)
 
   it("says that only a login helps, and does not try again and again #heavy", function()
