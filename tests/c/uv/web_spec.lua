@@ -1,4 +1,5 @@
 --- HTTP beside ZooKeeper's protocol: who may ask, what is refused, and that nobody keeps others from it.
+local apache = require("support.apache")
 local backup = require("support.http_backup")
 local json = require("zklua.base.json")
 local files = require("support.file")
@@ -346,12 +347,13 @@ describe("a server that nobody asked for HTTP", function()
     { "admin.enableServer=false", "admin.enableServer=false\nadmin.serverPort=0\n" },
   }) do
     it("has none: " .. case[1], function()
-      local server = zkserver.start({ command = function(dir)
-        files.write(dir .. "/zoo.cfg", files.read(dir .. "/zoo.cfg") .. "\n" .. case[2])
+      local server = apache.start({ command = function(dir)
+        local config = files.read(dir .. "/zoo.cfg"):gsub("admin%.[^\n]*", "")
+        files.write(dir .. "/zoo.cfg", config .. "\n" .. case[2])
         return zkserver.command(dir)
       end })
-      assert.is_nil(server:log():find("HTTP", 1, true))
-      server:stop()
+      finally(function() server:stop() end)
+      assert.not_matches("HTTP", server:logs("^(.*)serving at"), 1, true) -- it would be logged first
     end)
   end
 end)
