@@ -5087,10 +5087,10 @@ function Item:with(...) end
 ---
 --- #### Claiming the next item
 ---
---- With a backlog, a task claims its next item together with an acknowledgement, unless about 32 or more tasks of
---- several clients compete. Both then share a round trip, and on `zklua server` an fsync. So the task can have two
---- items leased for a moment. It calls `fn` again only when the server has confirmed the acknowledgement. A worker that
---- stops meanwhile requeues that next item in its position, and no attempt counts.
+--- With a backlog, a task claims its next item together with an acknowledgement. Both then share a round trip, and on
+--- `zklua server` an fsync. So the task can have two items leased for a moment. It calls `fn` again only when the
+--- server has confirmed the acknowledgement. A worker that stops meanwhile requeues that next item in its position, and
+--- no attempt counts. In a fleet of more than about 30 tasks with short jobs, a task often claims only afterwards.
 ---
 --- #### Stopping a worker
 ---

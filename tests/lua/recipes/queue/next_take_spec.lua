@@ -80,8 +80,8 @@ describe("a queue worker with a backlog", function()
   end)
 
   -- Returns the share of a fleet's acknowledgements during which a take waits: while all of `count` workers run, and
-  -- after all but one have stopped.
-  local function early_takes(count, tasks, job)
+  -- after all but `left` have stopped.
+  local function early_takes(count, tasks, job, left)
     local shares
     faults.play(function(zk, server)
       local phase, early, all, queues = nil, { 0, 0 }, { 0, 0 }, {}
@@ -106,8 +106,8 @@ describe("a queue worker with a backlog", function()
         assert(zk.sleep(5))
         phase = number
         assert(zk.sleep(2))
-        phase = nil
-        for i = count, 3 - number, -1 do
+        phase, job = nil, job / left -- so that the remaining workers still compete
+        for i = count, number == 1 and left + 1 or 1, -1 do
           queues[i]:close()
         end
       end
@@ -117,9 +117,9 @@ describe("a queue worker with a backlog", function()
   end
 
   it("begins its next take early among a few rivals, or alone with many tasks, but not in a large fleet", function()
-    assert.same({ 1, 1 }, early_takes(4, 1, 0))
-    assert.same({ 1, 1 }, early_takes(1, 50, 0.5))
-    local shares = early_takes(50, 1, 0.5)
+    assert.same({ 1, 1 }, early_takes(16, 1, 0, 1))
+    assert.same({ 1, 1 }, early_takes(1, 50, 0.5, 1))
+    local shares = early_takes(50, 1, 0.5, 4)
     assert.is_true(shares[1] < 0.2, shares[1]) -- a worker that has seen no ticket for a second acts as if alone
     assert.equal(1, shares[2])
   end)
